@@ -4,7 +4,7 @@ ARG TORCH_INDEX=https://download.pytorch.org/whl/cpu
 RUN python -m venv /opt/quorum
 ENV PATH=/opt/quorum/bin:$PATH
 WORKDIR /src
-COPY pyproject.toml constraints.txt README.md ./
+COPY pyproject.toml setup.py constraints.txt README.md ./
 # PyTorch first, so that changes to the code reuse this layer
 RUN pip install --no-cache-dir --extra-index-url "$TORCH_INDEX" --constraint constraints.txt torch
 COPY quorum quorum
@@ -12,6 +12,7 @@ COPY server server
 COPY generator generator
 COPY evaluator evaluator
 COPY rerank rerank
+COPY recipes recipes
 COPY lab/__init__.py lab/
 COPY lab/arith lab/arith
 RUN pip install --no-cache-dir --extra-index-url "$TORCH_INDEX" --constraint constraints.txt '.[api,models,postgres,serve]'

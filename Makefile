@@ -29,7 +29,7 @@ clean:
 	rm -rf $(VENV) demo-report
 
 # PyTorch first, because DeepSpeed is built against it.
-$(STAMP): pyproject.toml constraints.txt
+$(STAMP): pyproject.toml setup.py constraints.txt
 	@echo "installing into $(VENV), which takes a few minutes"
 	python3 -m venv $(VENV)
 	$(VENV)/bin/pip install --quiet --constraint constraints.txt setuptools wheel torch

@@ -20,7 +20,8 @@ from collections.abc import Callable, Mapping, Sequence
 
 from quorum.answers import cluster, extract_answer, is_correct
 from quorum.evaluator.reply_evaluator import PARAMS, Questions, ReplyEvaluator, Verdicts, quoted, share
-from quorum.models.protocols import CLAIMS, COMPARE, PROGRAMS, VERDICTS, Completion, Request, Sampler
+from quorum.models.names import CLAIMS, COMPARE, PROGRAMS, VERDICTS
+from quorum.models.protocols import Completion, Request, Sampler
 from quorum.programs.execution import execute, number_text
 from quorum.programs.solutions import program_in, read_answer
 from quorum.seeds import random_order

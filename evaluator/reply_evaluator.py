@@ -10,10 +10,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from quorum.evaluator.verdict import score_of
+from quorum.models.names import ASKING, COMPARE
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS, VerdictPrompt
 from quorum.models.protocols import (
-    ASKING,
-    COMPARE,
     AnswerEvaluator,
     Completion,
     Evaluator,

@@ -19,7 +19,7 @@ import openai
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.evaluator.reward_scale import RAW_REWARDS, STEP_MARKER, RewardScale, correct_label, reduced, steps_of
 from quorum.models.model_server import connect
-from quorum.models.threads import RequestThreads
+from quorum.runs.threads import RequestThreads
 from quorum.samples.chat import bare_solution
 from quorum.samples.rows import StepScore
 

@@ -17,9 +17,10 @@ from quorum.evaluator.data import CandidateGroup, read_groups
 from quorum.evaluator.recipe import EvaluatorRecipe, LossSection
 from quorum.evaluator.scoring import label_reads
 from quorum.evaluator.verdict import VerdictTokens, tokens_of
-from quorum.models.prompts import TokenIds, question_in, solution_prompt
+from quorum.models.prompts import TokenIds, solution_prompt
 from quorum.models.token_trees import Cost, IntArray, Reads, partition, reads_of
 from quorum.problems import HeldOut, check_apart, read_problems
+from quorum.problems.templates import question_in
 from quorum.samples.chat import bare_solution
 from quorum.samples.parse import shown
 

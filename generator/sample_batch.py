@@ -9,12 +9,12 @@ from quorum.answers import is_correct
 from quorum.errors import QuorumError, Unavailable
 from quorum.models import Completion, Sampler, SamplingParams
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
-from quorum.models.protocols import Solutions
 from quorum.problems import ProblemRow
 from quorum.programs.solutions import LANGUAGE, is_program, read_answer
 from quorum.runs.shards import Journal
 from quorum.samples import Row
 from quorum.seeds import sample_seed
+from quorum.types import Solutions
 
 PROBLEMS_PER_CALL, SAMPLES_PER_CALL = 32, 512  # at least. The last samples of a batch are slow, because they are few
 CODE_FIELDS = ("tests", "entry_point", "starter")  # large, and `quorum grade --tests` reads them from the problems

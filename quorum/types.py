@@ -1,7 +1,7 @@
 """The basic types: a problem, a candidate solution, and arrays of numbers."""
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 if TYPE_CHECKING:
     import numpy as np
@@ -10,6 +10,8 @@ if TYPE_CHECKING:
     FloatArray = npt.NDArray[np.float64]
 else:
     FloatArray = Any  # NumPy is slow to import, and problems and candidates do not need it
+
+Solutions = Literal["words", "programs"]  # what a generator writes
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from pydantic import Field
 
 from quorum.config import Section, load_recipe
 from quorum.errors import InputError
-from quorum.models.protocols import GeneratorOptions
+from quorum.models.options import GeneratorOptions
 
 PREFIX = "QUORUM_SERVE_"
 LOOPBACK = ("127.0.0.1", "::1", "localhost")

@@ -6,8 +6,8 @@ from typing import Literal, Self
 from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
 
 from quorum.config import Section
-from quorum.models.protocols import Solutions
 from quorum.training.settings import OptimizerSection, Schedule, TrainingRecipe
+from quorum.types import Solutions
 
 Objective = Literal["mle", "mle-aug", "mml", "beta-mml"]
 Kind = Solutions

@@ -10,14 +10,15 @@ from transformers import PreTrainedTokenizerBase
 
 from quorum.errors import InputError, RowError
 from quorum.generator.ssft.recipe import SourceSection, SsftRecipe
-from quorum.models.prompts import DEFAULT_VERDICT, PLACEHOLDER, PROMPTS, TRAINED_PROMPT, SolutionPrompt, question_in
-from quorum.models.protocols import Solutions
+from quorum.models.prompts import DEFAULT_VERDICT, TRAINED_PROMPT, SolutionPrompt
 from quorum.problems import HeldOut, checked
+from quorum.problems.templates import PLACEHOLDER, PROMPTS, question_in
 from quorum.programs.solutions import is_program
 from quorum.samples.columns import column_named
 from quorum.samples.parse import parse_object, shown_keys
 from quorum.samples.sources import data_files, raw_records
 from quorum.training.examples import Examples, joined, to_examples
+from quorum.types import Solutions
 
 # names of the problem and the solution in other tools' rows; the first pair that fits is used
 PAIRS = (

@@ -6,7 +6,8 @@ from typing import Literal, Self
 from pydantic import Field, PositiveFloat, PositiveInt, field_validator, model_validator
 
 from quorum.config import Section
-from quorum.models.prompts import FEW_SHOT, PROMPTS, SolutionPrompt
+from quorum.models.prompts import SolutionPrompt
+from quorum.problems.templates import FEW_SHOT, PROMPTS
 from quorum.training.settings import BatchSection, LengthSection, TokenizerSection, TrainingRecipe
 
 

@@ -7,7 +7,7 @@ from typing import Unpack
 
 from quorum.api.sample_data import SampleData, SampleOptions, check_options, grade_samples, listed, read_warnings
 from quorum.errors import explained_imports
-from quorum.models.protocols import FIELDS as TOKEN_PROBS
+from quorum.models.token_probs import FIELDS as TOKEN_PROBS
 from quorum.reranking.naming import to_html
 from quorum.reranking.planning.costs import Rates, count_tokens
 from quorum.reranking.planning.document import PlanDocument, plan_markdown, plan_svg

@@ -10,9 +10,10 @@ from typing import Any
 
 from quorum.errors import InputError, explained_imports
 from quorum.loading import models as load
-from quorum.loading.generation import generation, generator_options, load_calibration
+from quorum.loading.calibration import load_calibration
+from quorum.loading.generation import generation, generator_options
 from quorum.models import Evaluator, Sampler
-from quorum.models.protocols import Precision
+from quorum.models.options import Precision
 from quorum.models.speed import DEFAULT_N, default_samples, few_samples_notes
 from quorum.reranking import solver
 from quorum.reranking.solution import Event, Solution, Solved, solution_text

@@ -81,7 +81,8 @@ def run(args: argparse.Namespace) -> int:
     check_not_read(args.files, args.output, *(seed_files(args.output) if args.output else ()))
     counts = ReadCounts()
     if args.to in TRAINING_FORMATS:
-        from quorum.models.prompts import PROMPTS, SolutionPrompt
+        from quorum.models.prompts import SolutionPrompt
+        from quorum.problems.templates import PROMPTS
 
         known = [SolutionPrompt.from_name(name) for name in PROMPTS]
 

@@ -20,9 +20,10 @@ if TYPE_CHECKING:
 import json
 from typing import Any, get_args
 
-from quorum.models.combined import AND
-from quorum.models.protocols import GeneratorOptions, Precision, Solutions
+from quorum.models.names import AND
+from quorum.models.options import GeneratorOptions, Precision
 from quorum.models.speed import DEFAULT_N
+from quorum.types import Solutions
 
 
 def positive(text: str) -> int:

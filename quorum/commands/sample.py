@@ -29,10 +29,10 @@ if TYPE_CHECKING:
     from quorum.generator.sample_batch import SamplingPlan
     from quorum.generator.sampling import SampleTally
     from quorum.models import Completion, Sampler
-    from quorum.models.protocols import Solutions
     from quorum.problems import ProblemRow
     from quorum.reranking.stopping import VoteStop
     from quorum.samples import Row
+    from quorum.types import Solutions
 
 EXAMPLES = (
     "quorum sample problems.jsonl --generator Qwen/Qwen2.5-1.5B-Instruct --n 16 -o samples.jsonl",
@@ -80,9 +80,9 @@ def run(args: argparse.Namespace) -> int:
     from quorum.generator.sampling import sample_file
     from quorum.loading.generation import generation, generator_options
     from quorum.loading.models import check_option, model_digest
-    from quorum.models.prompts import PROMPTS
     from quorum.problems import read_problems
     from quorum.problems.examples import examples_file
+    from quorum.problems.templates import PROMPTS
     from quorum.runs.batches import chunk_size
 
     check_option("--device", args.device, args.generator)
@@ -170,7 +170,7 @@ def _sampler(args: argparse.Namespace) -> "Sampler":
 
 def _with_code(sampler: "Sampler") -> "Sampler":
     """The generator, with a sandbox for the code that it writes."""
-    from quorum.models.combined import CodeRunner
+    from quorum.models.code_runner import CodeRunner
     from quorum.programs.sandbox import check_available
     from quorum.programs.testing import run_blocks
 

@@ -194,7 +194,7 @@ def _answers(
     if not is_hosted:
         yield from ((row, answer(row)) for row in rows)
         return
-    from quorum.models.threads import RequestThreads, in_order
+    from quorum.runs.threads import RequestThreads, in_order
 
     asked = list(rows)
     yield from zip(asked, in_order(RequestThreads(PROBLEMS_AT_A_TIME).map(answer, asked)), strict=True)

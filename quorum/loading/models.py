@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from quorum.errors import InputError
 from quorum.models import Evaluator, Sampler
-from quorum.models.combined import AND, MixedSampler, members
+from quorum.models.mixed_sampler import MixedSampler
 from quorum.models.model_folder import (
     MODEL_FILES,
     PROBE,
@@ -28,7 +28,9 @@ from quorum.models.model_folder import (
     local_folder,
     read_card,
 )
-from quorum.models.protocols import ASKING, AnswerEvaluator, Precision
+from quorum.models.names import AND, ASKING, members
+from quorum.models.options import Precision
+from quorum.models.protocols import AnswerEvaluator
 from quorum.samples.rows import STEP_SCORES, StepScore
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from typing import Any
 from quorum.errors import explained_imports
 from quorum.loading.models import load_evaluator, load_generator
 from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
-from quorum.models.protocols import GeneratorOptions, Precision
+from quorum.models.options import GeneratorOptions, Precision
 from quorum.server.engine import Models
 
 # A worker keeps the model that it has loaded.
@@ -78,7 +78,8 @@ class NamedModels:
 
     @explained_imports()
     def __call__(self) -> Models:
-        from quorum.loading.generation import generation, load_calibration
+        from quorum.loading.calibration import load_calibration
+        from quorum.loading.generation import generation
         from quorum.loading.models import evaluator_notes, is_remote, load_evaluator, load_generator, notices
 
         asked = generation(self.generator, self.sampling)

@@ -13,10 +13,11 @@ from typing import TypeVar
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.models.dialects import Dialect, Reply, Token, finish_reason_of
 from quorum.models.model_server import ModelServer
-from quorum.models.protocols import Completion, Request, SamplingParams, token_probs
+from quorum.models.protocols import Completion, Request, SamplingParams
 from quorum.models.server_errors import RequestFailed, RequestRejected
 from quorum.models.server_pool import ServerPool
-from quorum.models.threads import RequestThreads
+from quorum.models.token_probs import token_probs
+from quorum.runs.threads import RequestThreads
 
 TIMEOUT_S = 3600.0  # long reasoning takes many minutes on a busy server
 NUM_LAST_TOKENS = 16  # enough for the last line of a verdict

@@ -20,7 +20,8 @@ from quorum.models.decoding import BatchDecoder, FinishedText, PromptSamples, mi
 from quorum.models.kv_cache import ForwardPass, num_cached_layers, right_aligned, values_per_token
 from quorum.models.loading import LoadedModel, threads_for
 from quorum.models.prompts import EncodedPrompt, PromptEncoder, TokenIds, uses_chat
-from quorum.models.protocols import Completion, Request, SamplingParams, token_probs
+from quorum.models.protocols import Completion, Request, SamplingParams
+from quorum.models.token_probs import token_probs
 from quorum.samples.chat import bare_solution
 
 WIDTH = 32  # row lengths are multiples of this many tokens

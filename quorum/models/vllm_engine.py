@@ -8,7 +8,8 @@ from vllm import SamplingParams as VllmParams
 
 from quorum.models.model_folder import local_folder, read_card
 from quorum.models.prompts import EncodedPrompt, PromptEncoder, uses_chat
-from quorum.models.protocols import Completion, FinishReason, Request, SamplingParams, token_probs
+from quorum.models.protocols import Completion, FinishReason, Request, SamplingParams
+from quorum.models.token_probs import token_probs
 
 
 class VllmEngine:

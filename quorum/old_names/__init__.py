@@ -18,7 +18,7 @@ NAMES = {
     "reasoning.answers.boxes": "quorum.answers.extract",
     "reasoning.bulk": "quorum.runs",
     "reasoning.engines": "quorum.models",
-    "reasoning.engines.code_running": "quorum.models.combined",
+    "reasoning.engines.code_running": "quorum.models.code_runner",
     "reasoning.engines.server_replies": "quorum.models.dialects",
     "reasoning.formats": "quorum.samples",
     "reasoning.formats.options": "quorum.samples.rows",

@@ -28,11 +28,12 @@ from quorum.loading.generation import solution_prompt_of, with_stop
 from quorum.loading.models import load_evaluator, load_generator, model_card
 from quorum.models import SamplingParams
 from quorum.models.model_folder import MODEL_FILES, content_digest
-from quorum.models.prompts import PROMPTS, SolutionPrompt
-from quorum.models.protocols import PromptOptions
+from quorum.models.options import PromptOptions
+from quorum.models.prompts import SolutionPrompt
 from quorum.pipelines.stages import INPUT, Settings, Stage, input_settings, stage_settings
 from quorum.problems import ProblemRow, read_examples, read_problems
 from quorum.problems.examples import examples_file
+from quorum.problems.templates import PROMPTS
 from quorum.samples import read_rows
 from quorum.samples.by_problem import StoredRows
 from quorum.samples.write import atomic_folder

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.errors import InputError
-from quorum.models.protocols import Solutions
 from quorum.problems.held_out import HeldOut, check_apart
 from quorum.problems.read import read_problems
+from quorum.types import Solutions
 
 Examples = tuple[tuple[str, str], ...]
 """(problem, solution) pairs."""

@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import TypeVar
 
 from quorum.errors import InputError, RowError
-from quorum.models.prompts import question_in
 from quorum.problems.read import read_problems
 from quorum.problems.sets import ProblemRow
+from quorum.problems.templates import question_in
 from quorum.samples.parse import parse_object, shown_keys
 from quorum.samples.sources import raw_records
 from quorum.samples.write import atomic_file, write_lines

@@ -8,11 +8,11 @@ import ast
 import re
 
 from quorum.answers import extract_answer
-from quorum.models.protocols import Solutions
 from quorum.programs.execution import execute, number_text, trace
 from quorum.programs.machine import Stopped
 from quorum.programs.source import is_blank, parse, split
 from quorum.samples.rows import Row
+from quorum.types import Solutions
 
 LANGUAGE = "arithmetic"  # the `language` of rows with programs
 

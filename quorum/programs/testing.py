@@ -15,12 +15,11 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import lru_cache, partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Protocol
 
 from quorum.answers import Grade, grade
 from quorum.answers.policy import Policy
 from quorum.errors import InputError
-from quorum.problems.sets import ProblemRow
 from quorum.programs.execution import SIGNIFICANT_DIGITS, Execution
 from quorum.programs.inside.unit_tests import BROKEN, ENDED, NO_PROGRAM
 from quorum.programs.sandbox import check_available, start
@@ -56,12 +55,30 @@ class ProgramResult:
         return self.failure is None
 
 
+class CodeProblem(Protocol):
+    """What testing needs of a `quorum.problems.ProblemRow`."""
+
+    @property
+    def id(self) -> str: ...
+
+    @property
+    def tests(self) -> object: ...
+
+    @property
+    def entry_point(self) -> str | None: ...
+
+    @property
+    def starter(self) -> str | None: ...
+
+    def to_json(self) -> str: ...
+
+
 @dataclass(frozen=True, slots=True)
 class SampledProgram:
     """A sampled program and its problem."""
 
     row: Row
-    problem: ProblemRow
+    problem: CodeProblem
 
     @property
     def id(self) -> str:
@@ -98,7 +115,9 @@ def _graded(program: SampledProgram, *, cpu_s: int) -> Row:
     return row.model_copy(update={**fields, "language": "python"})
 
 
-def run_tests(text: str, problem: ProblemRow, *, cpu_s: int = CPU_S, memory_bytes: int = MEMORY_BYTES) -> ProgramResult:
+def run_tests(
+    text: str, problem: CodeProblem, *, cpu_s: int = CPU_S, memory_bytes: int = MEMORY_BYTES
+) -> ProgramResult:
     """Find the program in a model's text and run it with the problem's unit tests.
 
     Args:

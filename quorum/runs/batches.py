@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import Any, Generic, Protocol, TypeVar
 
 from quorum.errors import InputError, QuorumError, Unavailable
-from quorum.models.threads import RequestThreads
 from quorum.runs.shards import ShardedFile, Shards
+from quorum.runs.threads import RequestThreads
 from quorum.samples.rows import Row
 
 Item = TypeVar("Item")

@@ -11,7 +11,8 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from quorum.models.prompts import question_in, solution_prompt
+from quorum.models.prompts import solution_prompt
+from quorum.problems.templates import question_in
 from quorum.reranking.solver import DEFAULT_STRATEGY
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, VOTE
 from quorum.samples.chat import bare_solution, question_text, split_reply

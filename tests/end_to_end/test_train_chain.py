@@ -12,7 +12,7 @@ import httpx2 as httpx
 import pytest
 
 from quorum.cli import main
-from quorum.models.protocols import Solutions
+from quorum.types import Solutions
 from tests.processes import HANGS_S, wait_until
 from tests.sums import sums, write_problems
 from tests.tiny_models import save_tiny_model

@@ -9,7 +9,7 @@ from quorum.generator.ssft.data import trained_prompt
 from quorum.loading.generation import solution_prompt_of
 from quorum.loading.models import model_card
 from quorum.models.model_folder import read_card
-from quorum.models.protocols import PromptOptions
+from quorum.models.options import PromptOptions
 from quorum.pipelines.model_stages import (
     SamplesSection,
     model_input,

@@ -12,7 +12,7 @@ from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, Pos
 from quorum.config import Section
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.models import SamplingParams
-from quorum.models.protocols import PromptOptions
+from quorum.models.options import PromptOptions
 from quorum.pipelines.model_stages import SamplesSection
 
 Method = Literal[

@@ -8,8 +8,8 @@ from quorum.generator.ssft.data import check_source
 from quorum.loading.models import model_card
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
+from quorum.models.options import PromptOptions
 from quorum.models.prompts import uses_chat
-from quorum.models.protocols import PromptOptions
 from quorum.pipelines.model_stages import check_processes
 from quorum.pipelines.self_training.analysis import (
     analyse,

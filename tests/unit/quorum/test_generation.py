@@ -9,8 +9,9 @@ import pytest
 from quorum.errors import InputError
 from quorum.loading.generation import generation
 from quorum.models.model_folder import ModelCard
-from quorum.models.prompts import DEFAULT_PROMPT, PROMPTS, SolutionPrompt
-from quorum.models.protocols import GeneratorOptions
+from quorum.models.options import GeneratorOptions
+from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
+from quorum.problems.templates import PROMPTS
 from tests.tiny_models import save_tiny_model
 
 TRAINED_PROMPT = SolutionPrompt.from_name("solution")

@@ -9,16 +9,9 @@ import quorum.problems
 from quorum.answers import is_correct
 from quorum.errors import InputError
 from quorum.models.model_folder import ModelCard
-from quorum.models.prompts import (
-    DEFAULT_PROMPT,
-    DEFAULT_VERDICT,
-    FEW_SHOT,
-    PROMPTS,
-    SolutionPrompt,
-    VerdictPrompt,
-    question_in,
-)
+from quorum.models.prompts import DEFAULT_PROMPT, DEFAULT_VERDICT, SolutionPrompt, VerdictPrompt
 from quorum.problems import read_problems
+from quorum.problems.templates import FEW_SHOT, PROMPTS, question_in
 from quorum.programs.solutions import read_answer
 
 ASKED = "1 + 1?\nPlease reason step by step, and put your final answer within \\boxed{}."

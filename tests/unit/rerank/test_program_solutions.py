@@ -11,7 +11,6 @@ from quorum.evaluator.data import read_groups
 from quorum.generator.sampling import SamplingPlan, sample_rows
 from quorum.models import SamplingParams
 from quorum.models.prompts import DEFAULT_PROMPT
-from quorum.models.protocols import Solutions
 from quorum.models.scripted import ScriptedEngine
 from quorum.problems import ProblemRow
 from quorum.reranking.bulk import RerankOptions, select_answers
@@ -19,7 +18,7 @@ from quorum.reranking.grading import grade_rows
 from quorum.reranking.solver import ProblemSolver, SolveOptions
 from quorum.reranking.verdicts import graded_rows
 from quorum.samples import Row
-from quorum.types import Problem
+from quorum.types import Problem, Solutions
 
 ONE, OTHER, FAILS = "n0=30\nt1=n0+3\nanswer=t1", "a=11\nanswer=a*3", "n0=30\nt1=n0/0\nanswer=t1"
 PARAMS = SamplingParams(temperature=0.8)

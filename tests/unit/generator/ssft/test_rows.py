@@ -8,8 +8,9 @@ import pytest
 from quorum.errors import InputError, RowError
 from quorum.generator.ssft.data import check_source, prompt_text, read_training_rows, tokenize, trained_prompt
 from quorum.generator.ssft.recipe import SourceSection, SsftRecipe
-from quorum.models.prompts import DEFAULT_VERDICT, PROMPTS, solution_prompt
+from quorum.models.prompts import DEFAULT_VERDICT, solution_prompt
 from quorum.problems import HeldOut
+from quorum.problems.templates import PROMPTS
 from tests.tiny_models import tiny_tokenizer
 
 ASKED = solution_prompt("1 + 1?")

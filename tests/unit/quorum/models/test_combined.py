@@ -6,7 +6,8 @@ import pytest
 
 from quorum.errors import Unavailable
 from quorum.models import Completion, Request, Sampler, SamplingParams
-from quorum.models.combined import MAX_RUNS, CodeRunner, MixedSampler
+from quorum.models.code_runner import MAX_RUNS, CodeRunner
+from quorum.models.mixed_sampler import MixedSampler
 from quorum.models.scripted import ScriptedEngine
 
 PARAMS = SamplingParams()

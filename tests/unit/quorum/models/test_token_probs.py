@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from quorum.models.protocols import token_probs
+from quorum.models.token_probs import token_probs
 
 
 def test_geometric_means_of_all_tokens_and_of_the_last_quarter() -> None:

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from quorum.errors import InputError
-from quorum.models.prompts import PROMPTS
 from quorum.problems import HeldOut, check_apart, manifest_of, write_manifest
+from quorum.problems.templates import PROMPTS
 from quorum.types import Problem
 
 PROBLEM = "Tom has 3 boxes with 12 pens each. He gives away 5 pens. How many pens does Tom have now?"

@@ -9,7 +9,6 @@ import pytest
 from quorum.config import check_recipe, load_recipe, resolved, write_recipe
 from quorum.errors import InputError
 from quorum.models.model_folder import ModelCard, write_card
-from quorum.models.prompts import PROMPTS
 from quorum.pipelines.self_training.analysis import (
     MeasuredSamples,
     best_round,
@@ -28,6 +27,7 @@ from quorum.pipelines.self_training.recipe import (
 )
 from quorum.pipelines.self_training.train import train, with_chat
 from quorum.pipelines.stages import Stage
+from quorum.problems.templates import PROMPTS
 from quorum.reranking.grading import grade_rows
 from quorum.samples import Row
 from tests.tiny_models import save_tiny_model

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from quorum.models.threads import RequestThreads, in_order
+from quorum.runs.threads import RequestThreads, in_order
 from tests.processes import HANGS_S
 
 

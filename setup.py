@@ -1,0 +1,26 @@
+"""Map the folders of the repository to packages. Everything else is in pyproject.toml.
+
+The symbolic links in quorum/ serve editors and checkers. The build does not follow them, because zip files and some
+checkouts turn them into plain files.
+"""
+
+from setuptools import find_packages, setup
+
+FOLDERS = {
+    "quorum": "quorum",
+    "quorum.evaluator": "evaluator",
+    "quorum.generator": "generator",
+    "quorum.lab": "lab",
+    "quorum.recipes": "recipes",
+    "quorum.reranking": "rerank",
+    "quorum.server": "server",
+    "reasoning": "quorum/old_names/reasoning",
+    "rerank": "quorum/old_names/rerank",
+}
+NOT_INSTALLED = ("quorum.lab.benchmarks", "quorum.lab.studies", "quorum.old_names.")
+
+found = {f"{package}.{name}" for package, folder in FOLDERS.items() for name in find_packages(folder)}
+setup(
+    package_dir=FOLDERS,
+    packages=sorted(name for name in {*FOLDERS, *found} if not name.startswith(NOT_INSTALLED)),
+)
