@@ -1,11 +1,11 @@
-"""What to sample for each problem, and sampling several problems together. Each sample becomes a row immediately."""
+"""Sample a batch of problems by a plan. Each sample becomes a row as soon as it is finished."""
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Protocol
 
-from quorum.answers import is_correct
+from quorum.answers import as_asked, is_correct
 from quorum.errors import QuorumError, Unavailable
 from quorum.models import Completion, Sampler, SamplingParams
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
@@ -19,6 +19,7 @@ from quorum.types import Solutions
 PROBLEMS_PER_CALL, SAMPLES_PER_CALL = 32, 512  # at least. The last samples of a batch are slow, because they are few
 CODE_FIELDS = ("tests", "entry_point", "starter")  # large, and `quorum grade --tests` reads them from the problems
 OPTIONAL_FIELDS = ("reasoning", "num_reasoning_tokens", "mean_token_prob", "tail_token_prob", "error")
+SHORT_PROBLEM, SHORT_TOKENS = "What is 1 + 1?", 16  # to find out whether an engine works at all
 
 
 class Stop(Protocol):
@@ -70,11 +71,75 @@ class SamplingPlan:
         return max(PROBLEMS_PER_CALL, math.ceil(SAMPLES_PER_CALL / self.rows_per_problem))
 
 
+def sample_rows(
+    sampler: Sampler,
+    problems: Sequence[ProblemRow],
+    plan: SamplingPlan,
+    *,
+    on_completion: Callable[[Completion], None] | None = None,
+    journal: Journal | None = None,
+) -> list[Row]:
+    """Sample problems together and return their rows, ordered by problem, then by sample.
+
+    Args:
+        on_completion: called with every completion.
+        journal: gets each finished row immediately, and has those that an interrupted run finished. Failed samples are
+            not among them, so they get another chance.
+
+    Raises:
+        QuorumError: the engine fails for every problem, or did not return all samples. Some problems may fail, for
+            example because they are too long.
+    """
+    batch = SampleBatch(sampler, problems, plan, on_completion, journal)
+    rows: dict[tuple[int, int], Row] = {}
+    samples = _next_samples(plan, rows, range(len(problems)))
+    while samples:
+        rows |= batch.sampled(plan.params, samples)
+        _check_sampled(sampler, problems, plan, rows)
+        samples = {} if plan.stop is None else _next_samples(plan, rows, samples)
+    if plan.greedy:
+        last = dict.fromkeys(range(len(problems)), range(plan.num_samples, plan.rows_per_problem))
+        rows |= batch.sampled(replace(plan.params, temperature=0.0), last)
+    return [rows[key] for key in sorted(rows)]
+
+
+def _next_samples(plan: SamplingPlan, rows: Mapping[tuple[int, int], Row], problems: Iterable[int]) -> dict[int, range]:
+    """Map each unfinished problem to the samples of its next round."""
+    if plan.stop is None:
+        return dict.fromkeys(problems, range(plan.num_samples))
+    found = {}
+    for problem in problems:
+        answers: list[str | None] = []
+        while (row := rows.get((problem, len(answers)))) is not None:
+            answer = None if row.finish_reason == "error" else row.predicted_answer
+            answers.append(None if answer is None else as_asked(answer, row.problem))
+        more = min(plan.stop(answers), plan.num_samples - len(answers))
+        if more > 0:
+            found[problem] = range(len(answers), len(answers) + more)
+    return found
+
+
+def _check_sampled(
+    sampler: Sampler, problems: Sequence[ProblemRow], plan: SamplingPlan, rows: Mapping[tuple[int, int], Row]
+) -> None:
+    """Stop the run if every sample of several problems failed, unless the engine can solve a short one."""
+    if len(problems) == 1 or any(row.finish_reason != "error" for row in rows.values()):
+        return
+    short = plan.prompt.request(SHORT_PROBLEM, (0,))
+    if all(found.error is None for found in sampler.sample([short], replace(plan.params, max_tokens=SHORT_TOKENS))):
+        return
+    first = str((rows[min(rows)].model_extra or {}).get("error")).removesuffix(".")
+    raise QuorumError(
+        f"{sampler.name}: all {len(rows):,} samples of a batch failed. The first error: {first}. Run the same command "
+        "again to resume."
+    )
+
+
 class SampleBatch:
     """Problems that are sampled together.
 
     Args:
-        sampler, problems, plan, on_completion, journal: see `quorum.generator.sampling.sample_rows`.
+        sampler, problems, plan, on_completion, journal: see `sample_rows`.
     """
 
     def __init__(

@@ -1,22 +1,21 @@
-"""Sample solutions to many problems into a file, and measure greedy Pass@1 on held-out problems."""
+"""Sample solutions to many problems into a file that can be resumed."""
 
 import itertools
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from quorum.answers import as_asked
-from quorum.errors import InputError, QuorumError
-from quorum.generator.sample_batch import SampleBatch, SamplingPlan
+from quorum.errors import InputError
+from quorum.generator.sample_batch import SamplingPlan, sample_rows
+from quorum.generator.tally import SampleTally
 from quorum.models import Completion, Sampler, SamplingParams
 from quorum.models.model_folder import read_card
 from quorum.models.prompts import SolutionPrompt
 from quorum.problems import ProblemRow, read_problems
 from quorum.runs.batches import Backend, Chunk, here, make_rows
 from quorum.runs.resuming import lines_hash
-from quorum.runs.shards import Journal
 from quorum.samples import Row
 
 
@@ -56,55 +55,6 @@ def pass_rate(model: Path, problems: Sequence[ProblemRow], params: SamplingParam
     prompt = SolutionPrompt.from_card(read_card(model))
     rows = sample_rows(engine, problems, SamplingPlan(num_samples=num_samples, params=params, prompt=prompt))
     return len({row.id for row in rows if row.symbolic_correct}) / len(problems)
-
-
-MANY_REPEATS = 8  # fewer may be chance
-SHORT_PROBLEM, SHORT_TOKENS = "What is 1 + 1?", 16  # to find out whether an engine works at all
-
-
-@dataclass(slots=True)
-class SampleTally:
-    """Counts of sampled rows, greedy samples included.
-
-    Attributes:
-        failed: rows that the engine could not sample.
-        unanswered: rows without an answer, including failed ones. Code has none until its tests have run.
-        graded: rows with an expected answer.
-        correct: rows whose answer equals the expected one.
-        prompts: the different prompts in the rows.
-        repeats, changes: rows whose text is that of the problem's previous row, and those with another one.
-    """
-
-    problems: int = 0
-    rows: int = 0
-    failed: int = 0
-    unanswered: int = 0
-    graded: int = 0
-    correct: int = 0
-    prompts: set[str] = field(default_factory=set, compare=False)
-    repeats: int = field(default=0, compare=False)
-    changes: int = field(default=0, compare=False)
-    _previous: Row | None = field(default=None, compare=False, repr=False)
-
-    @property
-    def are_copies(self) -> bool:
-        """Whether all samples of each problem are the same, as from a server that ignores the temperature."""
-        return self.repeats >= MANY_REPEATS and not self.changes
-
-    def add(self, row: Row) -> None:
-        self.problems += row.sample == 0
-        self.rows += 1
-        self.failed += row.finish_reason == "error"
-        self.unanswered += row.is_extracted and row.predicted_answer is None
-        self.graded += row.symbolic_correct is not None
-        self.correct += row.symbolic_correct is True
-        if row.finish_reason != "error":
-            self.prompts.add(str((row.model_extra or {}).get("prompt")))
-            if self._previous is not None and self._previous.id == row.id:
-                is_repeat = self._previous.generation == row.generation
-                self.repeats += is_repeat
-                self.changes += not is_repeat
-            self._previous = row
 
 
 def sample_file(
@@ -159,70 +109,6 @@ def sample_file(
         on_batch=on_batch,
     )
     return tally if is_new else None
-
-
-def sample_rows(
-    sampler: Sampler,
-    problems: Sequence[ProblemRow],
-    plan: SamplingPlan,
-    *,
-    on_completion: Callable[[Completion], None] | None = None,
-    journal: Journal | None = None,
-) -> list[Row]:
-    """Sample problems together and return their rows, ordered by problem, then by sample.
-
-    Args:
-        on_completion: called with every completion.
-        journal: gets each finished row immediately, and has those that an interrupted run finished. Failed samples are
-            not among them, so they get another chance.
-
-    Raises:
-        QuorumError: the engine fails for every problem, or did not return all samples. Some problems may fail, for
-            example because they are too long.
-    """
-    batch = SampleBatch(sampler, problems, plan, on_completion, journal)
-    rows: dict[tuple[int, int], Row] = {}
-    samples = _next_samples(plan, rows, range(len(problems)))
-    while samples:
-        rows |= batch.sampled(plan.params, samples)
-        _check_sampled(sampler, problems, plan, rows)
-        samples = {} if plan.stop is None else _next_samples(plan, rows, samples)
-    if plan.greedy:
-        last = dict.fromkeys(range(len(problems)), range(plan.num_samples, plan.rows_per_problem))
-        rows |= batch.sampled(replace(plan.params, temperature=0.0), last)
-    return [rows[key] for key in sorted(rows)]
-
-
-def _next_samples(plan: SamplingPlan, rows: Mapping[tuple[int, int], Row], problems: Iterable[int]) -> dict[int, range]:
-    """Map each unfinished problem to the samples of its next round."""
-    if plan.stop is None:
-        return dict.fromkeys(problems, range(plan.num_samples))
-    found = {}
-    for problem in problems:
-        answers: list[str | None] = []
-        while (row := rows.get((problem, len(answers)))) is not None:
-            answer = None if row.finish_reason == "error" else row.predicted_answer
-            answers.append(None if answer is None else as_asked(answer, row.problem))
-        more = min(plan.stop(answers), plan.num_samples - len(answers))
-        if more > 0:
-            found[problem] = range(len(answers), len(answers) + more)
-    return found
-
-
-def _check_sampled(
-    sampler: Sampler, problems: Sequence[ProblemRow], plan: SamplingPlan, rows: Mapping[tuple[int, int], Row]
-) -> None:
-    """Stop the run if every sample of several problems failed, unless the engine can solve a short one."""
-    if len(problems) == 1 or any(row.finish_reason != "error" for row in rows.values()):
-        return
-    short = plan.prompt.request(SHORT_PROBLEM, (0,))
-    if all(found.error is None for found in sampler.sample([short], replace(plan.params, max_tokens=SHORT_TOKENS))):
-        return
-    first = str((rows[min(rows)].model_extra or {}).get("error")).removesuffix(".")
-    raise QuorumError(
-        f"{sampler.name}: all {len(rows):,} samples of a batch failed. The first error: {first}. Run the same command "
-        "again to resume."
-    )
 
 
 def _check(problems: Sequence[ProblemRow], plan: SamplingPlan) -> None:

@@ -27,7 +27,7 @@ from quorum.terminal import Progress, inert
 
 if TYPE_CHECKING:
     from quorum.generator.sample_batch import SamplingPlan
-    from quorum.generator.sampling import SampleTally
+    from quorum.generator.tally import SampleTally
     from quorum.models import Completion, Sampler
     from quorum.problems import ProblemRow
     from quorum.reranking.stopping import VoteStop

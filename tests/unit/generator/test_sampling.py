@@ -15,7 +15,9 @@ import pytest
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.generator import sampling
 from quorum.generator.sample_batch import SamplingPlan
-from quorum.generator.sampling import SampleTally, sample_file, sample_rows
+from quorum.generator.sampling import sample_file
+from quorum.generator.sample_batch import sample_rows
+from quorum.generator.tally import SampleTally
 from quorum.models import Completion, Request, SamplingParams
 from quorum.models.prompts import SolutionPrompt
 from quorum.models.scripted import ScriptedEngine

@@ -8,7 +8,7 @@ import pytest
 
 import quorum
 from quorum.evaluator.data import read_groups
-from quorum.generator.sampling import SamplingPlan, sample_rows
+from quorum.generator.sample_batch import SamplingPlan, sample_rows
 from quorum.models import SamplingParams
 from quorum.models.prompts import DEFAULT_PROMPT
 from quorum.models.scripted import ScriptedEngine
