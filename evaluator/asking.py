@@ -126,7 +126,13 @@ def ask_for_verdicts(problem: str, solutions: Sequence[str]) -> Questions:
 
 def comparisons(sampler: Sampler) -> ReplyEvaluator:
     """The evaluator that lets a model compare solutions."""
-    return ReplyEvaluator(sampler, COMPARE, ask_for_comparisons, {"1": True, "2": False})
+    return Comparisons(sampler, COMPARE, ask_for_comparisons, {"1": True, "2": False})
+
+
+class Comparisons(ReplyEvaluator):
+    """Scores that depend on the other solutions. `quorum.reranking.strategy_selector.ComparisonSelector` uses them."""
+
+    scores_alone = False
 
 
 def ask_for_comparisons(problem: str, solutions: Sequence[str]) -> Questions:

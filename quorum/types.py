@@ -1,6 +1,7 @@
 """The basic types: a problem, a candidate solution, and arrays of numbers."""
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
 if TYPE_CHECKING:
@@ -36,6 +37,9 @@ class Candidate:
         num_tokens: number of generated tokens, if known.
         token_prob: mean probability that the model gave its own tokens, if known.
         tail_prob: the same for the last part of the text.
+        reasoning: what a reasoning model thought before it wrote the solution; empty if unknown.
+        is_cut_off: whether the sample ended at the token limit.
+        columns: other numbers in the sample's row by name, such as the scores of further reward models.
     """
 
     sample: int
@@ -46,3 +50,6 @@ class Candidate:
     num_tokens: int | None = None
     token_prob: float | None = None
     tail_prob: float | None = None
+    reasoning: str = ""
+    is_cut_off: bool = False
+    columns: Mapping[str, float] = field(default_factory=dict, compare=False)

@@ -1,13 +1,18 @@
 """Choose an answer among the samples of a problem, compute its confidence, and decide whether to give it."""
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Literal
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any
 
+from quorum.reranking.scoring import ScoredOnce
+from quorum.reranking.selector import CandidateSet, Ranking, Selector
+from quorum.reranking.selector import ConfidenceKind as ConfidenceKind
+from quorum.reranking.selectors import SelectorOptions
 from quorum.reranking.strategies import (
     DEFAULT_K,
     DEFAULT_TOP_N,
     STRATEGIES,
+    SUM_DECIMALS,
     VOTE,
     Cluster,
     Order,
@@ -17,17 +22,16 @@ from quorum.reranking.strategies import (
     find_strategy,
     largest_clusters,
 )
+from quorum.reranking.strategy_selector import StrategySelector, share
 from quorum.seeds import random_order
 from quorum.types import Candidate
 
 if TYPE_CHECKING:
     from quorum.reranking.grading import GradedProblem
 
-ConfidenceKind = Literal["calibrated", "score share", "vote share"]
-
 
 @dataclass(frozen=True, kw_only=True)
-class ChoiceOptions:
+class ChoiceOptions(SelectorOptions):
     """How to choose.
 
     Attributes:
@@ -39,9 +43,6 @@ class ChoiceOptions:
         scores_answers: whether a score is the probability of the candidate's answer, and so the confidence.
     """
 
-    strategy: str | None = None
-    k: int = DEFAULT_K
-    top_n: int = DEFAULT_TOP_N
     calibrate: Callable[[float], float] | None = None
     min_confidence: float | None = None
     scores_answers: bool = False
@@ -73,6 +74,11 @@ class Choice:
         confidence, confidence_kind: see `quorum.reranking.solution.Solution`.
         reason: why the answer is not given; None if it is.
         fell_back: whether the majority vote chose because there were no scores.
+        parameter, description: of the selector that chose.
+        candidates: by sample index, with their scores.
+        new_scores: by sample index, those that were computed while choosing.
+        risk: the smallest `max_risk` at which the answer is given; None if the confidence is not calibrated.
+        caveat, explanation: see `Ranking`.
     """
 
     strategy: str
@@ -82,6 +88,89 @@ class Choice:
     confidence_kind: ConfidenceKind
     reason: str | None
     fell_back: bool
+    parameter: int | None = None
+    description: str = ""
+    candidates: tuple[Candidate, ...] = ()
+    new_scores: Mapping[int, float | None] = field(default_factory=dict)
+    risk: float | None = None
+    caveat: str | None = None
+    explanation: str | None = None
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Sentences to show with the answer."""
+        return tuple(note for note in (self.explanation, self.caveat) if note)
+
+
+def choose_answer(
+    selector: Selector, samples: CandidateSet, *, scorer: ScoredOnce | None = None, max_risk: float | None = None
+) -> Choice:
+    """Choose among the candidates of one problem.
+
+    Falls back to the majority vote if the selector needs scores and none of the candidates it considers has one.
+
+    Args:
+        selector: from `make_selector`.
+        samples: at least one. Those without an answer lower the confidence and are never chosen.
+        scorer: scores the candidates that the selector asks for; None if they come with their scores.
+        max_risk: withhold the answer unless its calibrated risk is at most this.
+    """
+    scores = {} if scorer is None else scorer.score_for(selector, samples)
+    samples = samples.with_scores(scores)
+    ranking = selector.rank(samples)
+    fell_back = not ranking.answers and selector.needs.scores and bool(samples.clusters)
+    if fell_back:
+        selector = StrategySelector(STRATEGIES[VOTE])
+        ranking = selector.rank(samples)
+    if ranking.scores is not None:
+        scores = {c.sample: score for c, score in zip(samples.candidates, ranking.scores, strict=True)}
+        samples = samples.with_scores(scores)
+    confidences = {answer.label: answer.confidence for answer in ranking.answers}
+    clusters = [replace(cluster, confidence=confidences.get(label)) for label, cluster in enumerate(samples.clusters)]
+    risk = _risk(ranking)
+    return Choice(
+        strategy=selector.name,
+        selection=_selection(ranking, clusters),
+        clusters=tuple(largest_clusters(clusters, order=samples.order)),
+        confidence=ranking.answers[0].confidence if ranking.answers else None,
+        confidence_kind=ranking.confidence_kind,
+        reason=_why_withheld(ranking, risk, max_risk, has_answers=bool(clusters), fell_back=fell_back),
+        fell_back=fell_back,
+        parameter=selector.parameter,
+        description=selector.description,
+        candidates=samples.candidates,
+        new_scores=scores,
+        risk=risk,
+        caveat=ranking.caveat,
+        explanation=ranking.explanation,
+    )
+
+
+def _selection(ranking: Ranking, clusters: Sequence[Cluster]) -> Selection | None:
+    if not ranking.answers:
+        return None
+    cluster = clusters[ranking.answers[0].label]
+    shown = next((c for c in cluster.candidates if c.sample == ranking.sample), None)
+    return Selection(shown or cluster.best, cluster, ranking.is_tied)
+
+
+def _risk(ranking: Ranking) -> float | None:
+    if not ranking.answers or ranking.confidence_kind != "calibrated":
+        return None
+    return round(1 - ranking.answers[0].confidence, SUM_DECIMALS) if ranking.risk is None else ranking.risk
+
+
+def _why_withheld(
+    ranking: Ranking, risk: float | None, max_risk: float | None, *, has_answers: bool, fell_back: bool
+) -> str | None:
+    if not ranking.answers:
+        return "the first sample has no answer" if has_answers else "no sample has an answer"
+    if max_risk is None or (risk is not None and risk <= max_risk):
+        return None
+    if risk is None:
+        why = "the evaluator returned no scores" if fell_back else "the confidence is not calibrated for these samples"
+        return f"{why}, so the risk is unknown"
+    return f"the confidence {ranking.answers[0].confidence:.3f} is too low for the accepted risk of {max_risk:g}"
 
 
 def make_choice(
@@ -126,15 +215,6 @@ def make_choice(
 def order_without_id(candidates: Sequence[Candidate]) -> Order:
     """A random order for samples of a problem that has no id, keyed by their answers."""
     return random_order(0, repr([candidate.answer for candidate in candidates]))
-
-
-def share(cluster: Cluster, num_samples: int, *, by_scores: bool) -> float:
-    """The cluster's summed score, or its size for a plain vote, divided by the total number of samples.
-
-    Disagreement, samples without an answer and low scores all lower it. It is not a probability; calibration turns it
-    into one.
-    """
-    return (cluster.score_sum if by_scores else len(cluster)) / num_samples
 
 
 def _reason(

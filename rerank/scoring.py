@@ -4,11 +4,28 @@ import math
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from time import perf_counter
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from quorum.errors import InputError, QuorumError
-from quorum.models import Evaluator
-from quorum.models.protocols import AnswerEvaluator
+from quorum.reranking.selector import CandidateSet, Selector
 from quorum.types import Candidate
+
+if TYPE_CHECKING:
+    from quorum.models import Evaluator
+
+
+@runtime_checkable
+class CandidateEvaluator(Protocol):
+    """An evaluator that reads more of a solution than its text, such as its number of tokens."""
+
+    def score_candidates(self, problem: str, candidates: Sequence[Candidate]) -> list[float | None]:
+        """P(correct) of each candidate, which does not depend on the others."""
+        ...
+
+
+def scores_alone(evaluator: object) -> bool:
+    """Whether a solution gets the same score whatever it is scored with. An evaluator says so only if it does not."""
+    return bool(getattr(evaluator, "scores_alone", True))
 
 
 class ScoredOnce:
@@ -19,7 +36,7 @@ class ScoredOnce:
         took_s: seconds spent scoring.
     """
 
-    def __init__(self, evaluator: Evaluator | None, problem: str) -> None:
+    def __init__(self, evaluator: "Evaluator | None", problem: str) -> None:
         self._evaluator = evaluator
         self._problem = problem
         self._scores: dict[str, float | None] = {}
@@ -32,10 +49,27 @@ class ScoredOnce:
         """Tokens read by the evaluator for this problem."""
         return 0 if self._evaluator is None else self._evaluator.num_tokens - self._tokens_before
 
+    @property
+    def note(self) -> str | None:
+        """What went wrong while scoring, from evaluators that keep track of it."""
+        note: str | None = getattr(self._evaluator, "note", None)
+        return note
+
+    def score_for(self, selector: Selector, samples: CandidateSet) -> dict[int, float | None]:
+        """The scores that a selector asks for. An evaluator that compares solutions is asked only if it must be."""
+        is_optional = not selector.needs.scores and not scores_alone(self._evaluator)
+        wanted = () if is_optional or self._evaluator is None else selector.to_score(samples)
+        return self.score(wanted) if wanted else {}
+
     def score(self, candidates: Sequence[Candidate]) -> dict[int, float | None]:
         """Scores by sample; None for a text that cannot be scored. Empty if the evaluator fails."""
         self.error = None
         if self._evaluator is None:
+            return {}
+        if isinstance(self._evaluator, CandidateEvaluator) and scores_alone(self._evaluator):
+            with self._attempt():
+                scores = self._evaluator.score_candidates(self._problem, candidates)
+                return {candidate.sample: score for candidate, score in zip(candidates, scores, strict=True)}
             return {}
         texts = [text for text in dict.fromkeys(c.generation for c in candidates) if text not in self._scores]
         with self._attempt():
@@ -46,6 +80,8 @@ class ScoredOnce:
 
     def score_answers(self, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> dict[int, float | None]:
         """The probability of each candidate's answer by sample, from an evaluator that compares them."""
+        from quorum.models.protocols import AnswerEvaluator
+
         assert isinstance(self._evaluator, AnswerEvaluator)
         with self._attempt():
             scores = self._evaluator.candidate_scores(self._problem, candidates, labels)
@@ -67,6 +103,8 @@ class ScoredOnce:
 
     def notes(self, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> list[str]:
         """Why a reranker chose its answer, and what went wrong while scoring, from evaluators that keep track of it."""
+        from quorum.models.protocols import AnswerEvaluator
+
         found = [getattr(self._evaluator, "note", None)]
         if isinstance(self._evaluator, AnswerEvaluator) and self.error is None:
             found.append(self._evaluator.explain(self._problem, candidates, labels))

@@ -22,7 +22,7 @@ often better or worse than the others. Sums are compared to nine decimals, so th
 
 import math
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Any, Literal, get_args
 
@@ -36,9 +36,11 @@ class Cluster:
 
     Attributes:
         candidates: at least one, sorted by sample index.
+        confidence: a selector's confidence in the answer; None before it has ranked them.
     """
 
     candidates: tuple[Candidate, ...]
+    confidence: float | None = field(default=None, compare=False)
 
     def __len__(self) -> int:
         return len(self.candidates)
@@ -73,7 +75,8 @@ class Cluster:
     def as_dict(self) -> dict[str, Any]:
         """The cluster as JSON values; the sum and the maximum are null if it has no scores."""
         score_sum = self.score_sum if self.scores else None
-        return {"answer": self.answer, "count": len(self), "score_sum": score_sum, "score_max": self.score_max}
+        fields = {"answer": self.answer, "count": len(self), "score_sum": score_sum, "score_max": self.score_max}
+        return fields if self.confidence is None else {**fields, "confidence": self.confidence}
 
     @property
     def best(self) -> Candidate:
@@ -130,8 +133,10 @@ RankBy = Literal["size", "sum", "max"]
 Among = Literal["all", "largest", "best", "first"]
 
 VOTE = "maj1"  # chooses where a strategy lacks scores
-WEIGHTED_VOTE = "w.rr"  # chooses where there are scores, and no strategy is named
-MOST_PROBABLE = "rr.all"  # chooses where the scores are those of answers; see `AnswerEvaluator`
+WEIGHTED_VOTE = "w.rr"
+BEST_OF_N = MOST_PROBABLE = "rr.all"
+DEFAULT_STRATEGY = "w.rr.majk"  # chooses where there are scores, and no strategy is named
+ALIASES = {"majority": VOTE, "best-of-n": BEST_OF_N, "weighted": WEIGHTED_VOTE}  # the field's usual names
 SUM_DECIMALS = 9
 DEFAULT_K = 8  # of one strategy
 DEFAULT_TOP_N = 8
@@ -229,14 +234,14 @@ def register(strategy: Strategy) -> None:
     Raises:
         InputError: a built-in strategy has this name, or `rank_by`, `among` or a weight is invalid.
     """
-    if strategy.name in (built_in.name for built_in in _PAPER):
+    if strategy.name in (*ALIASES, *(built_in.name for built_in in _PAPER)):
         raise InputError(f"strategy {strategy.name!r} is built in. Choose another name.")
-    for field, value, available in (
+    for option, value, available in (
         ("rank_by", strategy.rank_by, get_args(RankBy)),
         ("among", strategy.among, get_args(Among)),
     ):
         if value not in available:
-            raise unknown(field, value, available)
+            raise unknown(option, value, available)
     for score in (0.0, 0.25, 0.5, 0.75, 1.0):
         if not 0 <= strategy.weight(score) <= 1:
             raise InputError(
@@ -247,13 +252,14 @@ def register(strategy: Strategy) -> None:
 
 
 def find_strategy(name: str) -> Strategy:
-    """The strategy with this name.
+    """The strategy with this name or alias.
 
     Raises:
         InputError: there is none.
     """
+    name = ALIASES.get(name, name)
     if name not in STRATEGIES:
-        raise unknown("strategy", name, STRATEGIES)
+        raise unknown("strategy", name, [*STRATEGIES, *ALIASES])
     return STRATEGIES[name]
 
 

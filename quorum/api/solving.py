@@ -10,7 +10,7 @@ from typing import Any
 
 from quorum.errors import InputError, explained_imports
 from quorum.loading import models as load
-from quorum.loading.calibration import load_calibration
+from quorum.loading.calibration import load_calibration, load_calibrations
 from quorum.loading.generation import generation, generator_options
 from quorum.models import Evaluator, Sampler
 from quorum.models.options import Precision
@@ -170,11 +170,13 @@ class Solver:
             params=asked.params,
             prompt=asked.prompt,
             seed=self.seed,
-            strategy=strategy,
+            strategy=self.strategy,
             k=self.k,
             top_n=self.top_n,
             calibrate=calibration.confidence,
             min_confidence=calibration.min_confidence,
+            max_risk=self.max_risk,
+            calibrations=load_calibrations(evaluator_name),
             stop=stop,
         )
         notes = tuple(note for note in (calibration.note, asked.note) if note is not None)

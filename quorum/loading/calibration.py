@@ -4,11 +4,28 @@ from typing import TYPE_CHECKING
 
 from quorum.errors import InputError
 from quorum.loading.models import is_reranker, model_card
+from quorum.reranking import strategy_selector
 from quorum.reranking.choice import Calibration
 from quorum.reranking.strategies import STRATEGIES
 
 if TYPE_CHECKING:
     from quorum.evaluator.calibration import ChoiceCalibration
+
+
+def load_calibrations(evaluator: object) -> dict[str, strategy_selector.Calibration] | None:
+    """The calibration of each strategy on the card of a named evaluator; None if it has none."""
+    card = model_card(evaluator, "evaluator") if isinstance(evaluator, str) else None
+    if card is None or card.calibration is None:
+        return None
+    from quorum.evaluator.calibration import calibration_of
+
+    found = calibration_of(card, name=str(evaluator))
+    return {
+        name: strategy_selector.Calibration(
+            choice.num_samples, choice.k, choice.confidence, {t.risk: t.min_confidence for t in choice.thresholds}
+        )
+        for name, choice in (found.choices if found else {}).items()
+    }
 
 
 def load_calibration(

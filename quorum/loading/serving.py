@@ -78,7 +78,7 @@ class NamedModels:
 
     @explained_imports()
     def __call__(self) -> Models:
-        from quorum.loading.calibration import load_calibration
+        from quorum.loading.calibration import load_calibration, load_calibrations
         from quorum.loading.generation import generation
         from quorum.loading.models import evaluator_notes, is_remote, load_evaluator, load_generator, notices
 
@@ -95,6 +95,7 @@ class NamedModels:
             prompt=asked.prompt,
             evaluator=evaluator,
             calibrate=None if self.evaluator is None else partial(load_calibration, self.evaluator),
+            calibrations=load_calibrations(self.evaluator),
             notices=(*notices(self.generator, self.evaluator, command="serve"), *evaluator_notes(evaluator)),
             shares_batches=not is_remote(self.generator),
             evaluator_is_remote=self.evaluator is not None and is_remote(self.evaluator),

@@ -2,7 +2,7 @@
 
 import math
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from queue import SimpleQueue
 from typing import Any, Protocol
@@ -16,6 +16,7 @@ from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParam
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
 from quorum.models.protocols import AnswerEvaluator
 from quorum.programs.solutions import read_answer
+from quorum.reranking import strategy_selector
 from quorum.reranking.choice import Calibration, ChoiceOptions, make_choice, order_without_id
 from quorum.reranking.solution import Event as SolverEvent
 from quorum.reranking.solution import SampleDrawn, SamplesClustered, SampleScored, Solved, cluster_dict
@@ -58,6 +59,7 @@ class Models:
     prompt: SolutionPrompt = DEFAULT_PROMPT
     evaluator: Evaluator | None = None
     calibrate: Calibrate | None = None
+    calibrations: Mapping[str, strategy_selector.Calibration] | None = None
     notices: tuple[str, ...] = ()
     shares_batches: bool = True
     evaluator_is_remote: bool = False
@@ -107,6 +109,7 @@ class JobModels:
     prompt: SolutionPrompt = DEFAULT_PROMPT
     evaluator: Evaluator | None = None
     calibrate: Calibrate | None = None
+    calibrations: Mapping[str, strategy_selector.Calibration] | None = None
     notices: tuple[str, ...] = ()
 
 
@@ -140,6 +143,8 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
         top_n=fields["top_n"],
         calibrate=calibration.confidence,
         min_confidence=calibration.min_confidence,
+        max_risk=fields["max_risk"],
+        calibrations=models.calibrations,
         stop=stop,
     )
     notes = [*([calibration.note] if calibration.note else []), *models.notices]

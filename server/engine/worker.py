@@ -27,6 +27,7 @@ from quorum.evaluator.reply_evaluator import ReplyEvaluator
 from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
 from quorum.models.speed import DEFAULT_N, default_samples
 from quorum.reranking.learned.reranker import Reranker
+from quorum.reranking.scoring import scores_alone
 from quorum.server.engine import tasks
 from quorum.server.engine.explain import explain
 from quorum.server.engine.tasks import Job, JobStopped, Models
@@ -160,6 +161,7 @@ class Worker:
             params=self._models.params,
             prompt=self._models.prompt,
             calibrate=self._models.calibrate,
+            calibrations=self._models.calibrations,
             notices=self._models.notices,
         )
         try:
@@ -346,6 +348,7 @@ class JobEvaluator:
     def __init__(self, shared: SharedEvaluator, job: Job) -> None:
         self._shared, self._job = shared, job
         self.name = shared.evaluator.name
+        self.scores_alone = scores_alone(shared.evaluator)
         self.num_tokens = 0
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:

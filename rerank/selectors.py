@@ -1,0 +1,128 @@
+"""From the user's options to a selector. This is the only place that knows the defaults and the kinds of evaluators."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from quorum.errors import InputError
+from quorum.reranking.scoring import scores_alone
+from quorum.reranking.selector import SELECTORS, HasSelector, Selector, selector_name
+from quorum.reranking.strategies import (
+    DEFAULT_K,
+    DEFAULT_STRATEGY,
+    DEFAULT_TOP_N,
+    STRATEGIES,
+    VOTE,
+    WEIGHTED_VOTE,
+)
+from quorum.reranking.strategy_selector import Calibration, ComparisonSelector, StrategySelector
+
+if TYPE_CHECKING:
+    from quorum.models import Evaluator
+    from quorum.reranking.stopping import StopRule
+
+
+@dataclass(frozen=True, kw_only=True)
+class SelectorOptions:
+    """How the user wants answers to be chosen.
+
+    Attributes:
+        strategy: see `selector_names`. By default the evaluator's own selector if it has one, else `w.rr.majk` if there
+            are scores, else the majority vote.
+        k, top_n: see `quorum.reranking.strategies.select`.
+        max_risk: the accepted share of wrong answers; None always answers.
+        calibrations: from the evaluator's card, by the name of the strategy.
+    """
+
+    strategy: str | None = None
+    k: int = DEFAULT_K
+    top_n: int = DEFAULT_TOP_N
+    max_risk: float | None = None
+    calibrations: Mapping[str, Calibration] | None = None
+
+
+def make_selector(
+    options: SelectorOptions,
+    evaluator: "Evaluator | HasSelector | None" = None,
+    *,
+    has_scores: bool = False,
+    stop: "StopRule | None" = None,
+    num_samples: int | None = None,
+    models: Collection[str] = (),
+) -> Selector:
+    """The selector that the options ask for.
+
+    Args:
+        evaluator: scores the candidates, or brings its own selector.
+        has_scores: whether the candidates come with scores.
+        stop: the rule that ends sampling. The selector is then a strategy that the rule can follow, without
+            calibration.
+        num_samples, models: the samples per problem and the names of their generators, if known; to check `max_risk`.
+
+    Raises:
+        InputError: an option is unknown or out of range, or the options do not work together or with the evaluator.
+    """
+    _check(options, stop)
+    name = None if options.strategy is None else selector_name(options.strategy)
+    own = evaluator.selector if isinstance(evaluator, HasSelector) else None
+    if stop is not None and evaluator is not None and not scores_alone(evaluator):
+        raise cannot_score_alone("--stop", evaluator)
+    if own is not None and name in (None, own.name) and stop is None:
+        selector = own
+    elif name in SELECTORS:
+        selector = SELECTORS[name]
+    else:
+        name = name or _default(has_scores or evaluator is not None, stop)
+        selector = _strategy(name, options if stop is None else replace(options, calibrations=None), evaluator)
+    if selector.needs.scores and evaluator is None and not has_scores:
+        raise InputError(
+            f"strategy {selector.name} needs scores, but there are none and no evaluator. Name one with --evaluator, "
+            f"or use {VOTE}."
+        )
+    if stop is not None:
+        _check_stop(stop, selector)
+    if options.max_risk is not None:
+        selector.check_risk(options.max_risk, num_samples=num_samples, models=models)
+    return selector
+
+
+def cannot_score_alone(what: str, evaluator: object) -> InputError:
+    """The error for something that needs scores of single solutions from an evaluator that compares them."""
+    remedy = "Train it again: quorum train reranker" if isinstance(evaluator, HasSelector) else "Use verdicts:MODEL"
+    return InputError(
+        f"{what} needs a score for each solution alone, but this evaluator only compares solutions with each other. "
+        f"{remedy}."
+    )
+
+
+def _check(options: SelectorOptions, stop: "StopRule | None") -> None:
+    for name in ("k", "top_n"):
+        if getattr(options, name) < 1:
+            raise InputError(f"`{name}` must be at least 1; got {getattr(options, name)}")
+    if options.max_risk is not None and not 0 < options.max_risk < 1:
+        raise InputError(f"--max-risk must be above 0 and below 1; got {options.max_risk:g}.")
+    if stop is not None and options.max_risk is not None:
+        raise InputError("--stop and --max-risk cannot be combined, since a risk is calibrated for all samples.")
+
+
+def _default(has_scores: bool, stop: "StopRule | None") -> str:
+    if not has_scores:
+        return VOTE
+    return WEIGHTED_VOTE if stop is not None and stop.needs_vote else DEFAULT_STRATEGY
+
+
+def _strategy(name: str, options: SelectorOptions, evaluator: "Evaluator | HasSelector | None") -> Selector:
+    strategy, kind = STRATEGIES[name], StrategySelector
+    if evaluator is not None and not scores_alone(evaluator) and strategy.needs_scores:
+        if isinstance(evaluator, HasSelector):  # its scores include the votes, which would count twice
+            raise cannot_score_alone(f"strategy {name}", evaluator)
+        kind = ComparisonSelector
+    return kind(strategy, options.k, options.top_n, options.calibrations)
+
+
+def _check_stop(stop: "StopRule", selector: Selector) -> None:
+    from quorum.reranking.stopping.rules import check_rule  # imports NumPy
+
+    if selector.name not in STRATEGIES:
+        raise InputError(f"--stop does not work with strategy {selector.name}. Use {VOTE} or {WEIGHTED_VOTE}.")
+    check_rule(stop, selector.name)

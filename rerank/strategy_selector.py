@@ -1,0 +1,170 @@
+"""A strategy as a selector: it ranks by votes and scores, and its confidence is a share or that share calibrated."""
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass
+
+from quorum.errors import InputError
+from quorum.reranking.naming import meaning
+from quorum.reranking.selector import CandidateSet, Needs, RankedAnswer, Ranking, Selector
+from quorum.reranking.strategies import (
+    DEFAULT_K,
+    DEFAULT_TOP_N,
+    Cluster,
+    Selection,
+    Strategy,
+    choose,
+    largest_clusters,
+)
+from quorum.types import Candidate
+
+
+@dataclass(frozen=True, slots=True)
+class Calibration:
+    """How reliable the answers of one strategy were on validation problems; from `quorum calibrate`.
+
+    Attributes:
+        num_samples, parameter: the number of samples, and the K or TopN, for which it holds.
+        confidence: maps a cluster's share to the probability that it is correct.
+        thresholds: for each accepted risk, the lowest confidence that keeps it; None if none does.
+    """
+
+    num_samples: int
+    parameter: int | None
+    confidence: Callable[[float], float]
+    thresholds: Mapping[float, float | None]
+
+    def risk(self, confidence: float) -> float:
+        """The smallest accepted risk at which an answer with this confidence is given."""
+        kept = (risk for risk, lowest in self.thresholds.items() if lowest is not None and confidence >= lowest)
+        return min(kept, default=1.0)
+
+
+@dataclass(frozen=True)
+class StrategySelector(Selector):
+    """Chooses with a strategy.
+
+    Attributes:
+        k, top_n: see `quorum.reranking.strategies.select`.
+        calibrations: of the evaluator, by the name of the strategy.
+    """
+
+    strategy: Strategy
+    k: int = DEFAULT_K
+    top_n: int = DEFAULT_TOP_N
+    calibrations: Mapping[str, Calibration] | None = None
+
+    @property
+    def name(self) -> str:
+        return self.strategy.name
+
+    @property
+    def description(self) -> str:
+        return meaning(self.name, 0, self.parameter)
+
+    @property
+    def needs(self) -> Needs:
+        return Needs(scores=self.strategy.needs_scores)
+
+    @property
+    def parameter(self) -> int | None:
+        return self.strategy.parameter_value(k=self.k, top_n=self.top_n)
+
+    @property
+    def num_samples(self) -> int | None:
+        found = (self.calibrations or {}).get(self.name)
+        return found.num_samples if found is not None and found.parameter == self.parameter else None
+
+    def rank(self, samples: CandidateSet) -> Ranking:
+        """The strategy's answer, then the others by their shares."""
+        num_samples, by_scores = len(samples.candidates), self.strategy.needs_scores
+        calibration = self._calibration(num_samples)
+        selection, answers = self._select(samples), list[RankedAnswer]()
+        for label, cluster in enumerate(samples.clusters if selection is not None else ()):
+            confidence = share(cluster, num_samples, by_scores=by_scores)
+            answers.append(RankedAnswer(label, calibration.confidence(confidence) if calibration else confidence))
+        if selection is not None:
+            answers.sort(key=lambda found: (samples.clusters[found.label] is not selection.cluster, -found.confidence))
+        mismatch = self._mismatch(num_samples) if self.calibrations and calibration is None else None
+        return Ranking(
+            answers=tuple(answers),
+            confidence_kind="calibrated" if calibration else "score share" if by_scores else "vote share",
+            is_tied=selection is not None and selection.is_tied,
+            sample=None if selection is None else selection.candidate.sample,
+            risk=calibration.risk(answers[0].confidence) if calibration and answers else None,
+            caveat=None if mismatch is None else f"The evaluator is {mismatch}.",
+        )
+
+    def to_score(self, samples: CandidateSet) -> Sequence[Candidate]:
+        """Those whose scores can change the answer or the solution that is shown.
+
+        Clusters as large as the k-th largest count, since scores decide which of them are among the k largest.
+        """
+        clusters: Sequence[Cluster] = samples.clusters
+        if not self.strategy.needs_scores:
+            chosen = self._select(samples)
+            return () if chosen is None or self.strategy.among == "first" else chosen.cluster.candidates
+        if self.strategy.among == "largest":
+            smallest = min(map(len, largest_clusters(clusters, self.k)), default=0)
+            clusters = [cluster for cluster in clusters if len(cluster) >= smallest]
+        return sorted((c for cluster in clusters for c in cluster.candidates), key=lambda c: c.sample)
+
+    def check_risk(self, max_risk: float, *, num_samples: int | None, models: Collection[str]) -> None:
+        if not self.calibrations:
+            return super().check_risk(max_risk, num_samples=num_samples, models=models)
+        num_samples = num_samples or self.num_samples
+        calibration = self._calibration(num_samples)
+        if calibration is None:
+            raise InputError(
+                f"--max-risk: the evaluator is {self._mismatch(num_samples)}. Use those options, or run "
+                "`quorum calibrate`."
+            )
+        thresholds = [lowest for risk, lowest in calibration.thresholds.items() if risk <= max_risk]
+        if not thresholds:
+            risks = ", ".join(f"{risk:g}" for risk in calibration.thresholds) or "none"
+            raise InputError(
+                f"--max-risk {max_risk:g} is below every risk that the evaluator was calibrated for ({risks}). Run "
+                f"`quorum calibrate --risk {max_risk:g}`."
+            )
+        if all(lowest is None for lowest in thresholds):
+            raise InputError(
+                f"calibration found no confidence that keeps --max-risk {max_risk:g}. Accept a larger risk, or "
+                "calibrate on more problems."
+            )
+        return None
+
+    def _select(self, samples: CandidateSet) -> Selection | None:
+        first = samples.candidates[0].sample
+        return choose(self.name, samples.clusters, first_sample=first, order=samples.order, k=self.k, top_n=self.top_n)
+
+    def _calibration(self, num_samples: int | None) -> Calibration | None:
+        holds = self.calibrations is not None and num_samples is not None and num_samples == self.num_samples
+        return self.calibrations[self.name] if self.calibrations and holds else None
+
+    def _mismatch(self, num_samples: int | None) -> str:
+        found = (self.calibrations or {}).get(self.name)
+        text = f"not calibrated for {self._flags(num_samples, self.parameter)}"
+        return text if found is None else f"{text}, but for {self._flags(found.num_samples, found.parameter)}"
+
+    def _flags(self, num_samples: int | None, parameter: int | None) -> str:
+        option = "" if parameter is None else f" --{'top-n' if self.strategy.parameter == 'n' else 'k'} {parameter}"
+        return f"--strategy {self.name}{f' --n {num_samples}' if num_samples else ''}{option}"
+
+
+class ComparisonSelector(StrategySelector):
+    """Chooses with a strategy from the scores of a model that compares the solutions with each other."""
+
+    @property
+    def needs(self) -> Needs:
+        return Needs(scores=True, texts=True, all_samples=True)
+
+    def to_score(self, samples: CandidateSet) -> Sequence[Candidate]:
+        return samples.candidates
+
+
+def share(cluster: Cluster, num_samples: int, *, by_scores: bool) -> float:
+    """The cluster's summed score, or its size for a plain vote, divided by the total number of samples.
+
+    Disagreement, samples without an answer and low scores all lower it. It is not a probability; calibration turns it
+    into one.
+    """
+    return (cluster.score_sum if by_scores else len(cluster)) / num_samples
