@@ -2,7 +2,6 @@
 
 import contextlib
 import itertools
-import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -107,6 +106,7 @@ def _transformed_rows(
     yield from _Reader(importer, options, counts, transform, records).rows(files)
 
 
+_LONG_TEXT = 1_000  # characters
 OTHER_MODEL = 1_000_000  # added to the sample numbers of another model's file that uses the same ones
 
 
@@ -122,10 +122,11 @@ def distinct_rows(rows: Iterable[tuple[Row, Place]], *, options: ReadOptions, co
                 numbers[path] = len(files)
                 files.append(path)
                 models.append(row.model)
-            text = json_of(row, (path, line), options=options, counts=counts)
-            if text is None:
+            try:
+                content = _content_hash(row)
+            except ValueError as error:
+                _reject(_unwritable((path, line), error), options, counts)
                 continue
-            content = zlib.crc32(text)
             while True:
                 seen, file, first_line = keys.add(row.key, content=content, file=numbers[path], line=line)
                 if seen is not Seen.CONFLICT or None in (row.model, models[file]) or row.model == models[file]:
@@ -160,9 +161,28 @@ def json_of(row: Row, place: Place, *, options: ReadOptions, counts: ReadCounts)
     """
     try:
         return row.to_json().encode()
-    except ValueError as error:  # bytes, from Parquet or YAML
-        _reject(RowError(*place, f"a field cannot be written as JSON: {error}. {REMEDY}"), options, counts)
+    except ValueError as error:
+        _reject(_unwritable(place, error), options, counts)
         return None
+
+
+def _unwritable(place: Place, error: ValueError) -> RowError:
+    """The error for a value such as bytes, from Parquet or YAML."""
+    return RowError(*place, f"a field cannot be written as JSON: {error}. {REMEDY}")
+
+
+def _content_hash(row: Row) -> int:
+    """32 bits that tell rows with the same key apart, within one process.
+
+    Texts are hashed as they are, because writing them as JSON takes longer than reading them.
+
+    Raises:
+        ValueError: JSON cannot hold the row.
+    """
+    extra = row.model_extra or {}
+    texts = {name: value for name, value in extra.items() if isinstance(value, str) and len(value) > _LONG_TEXT}
+    rest = row.model_dump_json(exclude_unset=True, exclude={"generation", *texts})
+    return hash((rest, row.generation, *texts.items())) & 0xFFFFFFFF
 
 
 def _reject(error: RowError, options: ReadOptions, counts: ReadCounts) -> None:

@@ -165,6 +165,16 @@ class Row(BaseModel):
         """Whether the problem was sampled with a stopping rule, as in `quorum sample --stop`."""
         return "stop" in (self.model_extra or {})
 
+    def number(self, name: str) -> float | None:
+        """The finite number in any field, such as a second score; None if there is none. CSV cells are text."""
+        value = getattr(self, name) if name in Row.model_fields else (self.model_extra or {}).get(name)
+        if isinstance(value, bool) or not isinstance(value, int | float | str):
+            return None
+        try:
+            return float(value) if math.isfinite(float(value)) else None
+        except (ValueError, OverflowError):
+            return None
+
     def to_json(self) -> str:
         """The row as one line of JSON, without the line break. Contains only the fields that were set."""
         return self.model_dump_json(exclude_unset=True)
@@ -178,7 +188,6 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
         answer: its answer.
         generation: its text, or an empty one if the text is not needed.
     """
-    extra = row.model_extra or {}
     return Candidate(
         sample=row.sample,
         answer=answer if answer and answer.strip() else None,  # some tools write "" for no answer
@@ -186,13 +195,13 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
         generation=generation,
         model=row.model,
         num_tokens=row.num_generated_tokens,
-        token_prob=_probability(extra.get("mean_token_prob")),
-        tail_prob=_probability(extra.get("tail_token_prob")),
+        token_prob=_probability(row.number("mean_token_prob")),
+        tail_prob=_probability(row.number("tail_token_prob")),
     )
 
 
-def _probability(value: object) -> float | None:
-    return float(value) if isinstance(value, int | float) and 0 <= value <= 1 else None
+def _probability(value: float | None) -> float | None:
+    return value if value is not None and 0 <= value <= 1 else None
 
 
 Transform = Callable[[float], float]

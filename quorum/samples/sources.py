@@ -21,6 +21,7 @@ from quorum.samples.sheets import ARCHIVE, read_workbook
 STDIN = Path("-")
 MAX_RECORD_BYTES = 128 << 20  # a line of JSON, an object, or a document of YAML
 MAX_YAML_DEPTH = 32
+BUFFER_BYTES = 1 << 18  # holds a line with long reasoning
 
 # A record before parsing. An error stands for one unreadable record; more records may follow it.
 
@@ -29,6 +30,7 @@ _SUMMARY = re.compile(
     r"(results_.*|(.*_)?metrics|avg_result|config|report|metadata|summary|checkpoint|state|dataset_info|dataset_dict)\.json|"
     r"(per_problem|selections)\.jsonl"
 )
+_HEAD_BYTES = 8192  # of a file, which tell its format
 _DELIMITED, _ARROW = {".csv", ".tsv"}, {".arrow", ".feather"}
 SHEETS = _DELIMITED | {".xlsx"}
 _SUFFIXES = {".jsonl", ".ndjson", ".json", ".yaml", ".yml", ".parquet", ".eval"} | SHEETS | _ARROW
@@ -106,7 +108,7 @@ def raw_records(path: Path) -> Iterator[tuple[int, Raw]]:
 
 
 def _records(path: Path, stream: BinaryIO) -> Iterator[tuple[int, Raw]]:
-    head = cast(bytes, stream.peek(1024))  # type: ignore[attr-defined]
+    head = cast(bytes, stream.peek(1024))[:_HEAD_BYTES]  # type: ignore[attr-defined]
     kind = kind_of(path)
     if head.startswith(_LFS_POINTER):
         fix = f'Fetch the data with: git lfs pull --include "{path.name}"'
@@ -167,7 +169,7 @@ class _Utf8(io.RawIOBase):
 def _opened(path: Path) -> Iterator[BinaryIO]:
     with contextlib.ExitStack() as stack:
         try:
-            file = sys.stdin.buffer if path == STDIN else stack.enter_context(path.open("rb"))
+            file = sys.stdin.buffer if path == STDIN else stack.enter_context(path.open("rb", BUFFER_BYTES))
             assert isinstance(file, io.BufferedReader)
             is_gzip = file.peek(2).startswith(_GZIP)
         except OSError as error:
