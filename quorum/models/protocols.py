@@ -5,9 +5,10 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol, runtime_checkable
 
 from quorum.errors import InputError
+from quorum.models.slots import Slots
 from quorum.types import Candidate
 
-FinishReason = Literal["stop", "length", "error"]
+FinishReason = Literal["stop", "length", "error", "cancelled"]
 MAX_TOKENS = 512  # of a plain text
 MAX_CHAT_TOKENS = 2048  # of a chat model that does not reason before it answers
 
@@ -80,12 +81,14 @@ class Request:
         seeds: one completion each. A seed gives the same completion whatever else is in the batch.
         messages: (role, content) pairs, for a chat model. Without any, the plain text is the user's message.
         samples: the number that each seed's sample has in its problem; by default 0, 1, 2, ...
+        slots: limits how many samples run at a time, and cancels them; see `quorum.models.slots`.
     """
 
     prompt: str
     seeds: tuple[int, ...]
     messages: tuple[tuple[str, str], ...] = ()
     samples: tuple[int, ...] = field(default=(), compare=False)
+    slots: Slots | None = field(default=None, compare=False)
 
     @property
     def chat_messages(self) -> list[dict[str, str]]:
@@ -103,7 +106,8 @@ class Completion:
         text: the solution, without reasoning and the end-of-sequence token; empty if `finish_reason` is "error".
         num_tokens: generated tokens, with reasoning, not counting the end-of-sequence token.
         num_prompt_tokens: tokens of the prompt, the same for all samples of a request.
-        finish_reason: "stop" at the end-of-sequence token, "length" at max_tokens or the end of the context, "error".
+        finish_reason: "stop" at the end-of-sequence token, "length" at max_tokens or the end of the context, "error",
+            or "cancelled" by the request's `slots`, with an empty text.
         error: what went wrong, as a sentence; None if nothing did.
         reasoning: what a reasoning model thought before its answer; None if it did not think. If the tokens ran out
             before the answer, `text` is empty and `finish_reason` is "length".
@@ -114,6 +118,7 @@ class Completion:
         provenance: fields of the sample's row that differ from what was asked for, such as `temperature`: None if the
             server does not support it.
         last_tokens: the last tokens, each with the log-probabilities of its alternatives; see `num_alternatives`.
+        is_estimated: `num_tokens` is an estimate, because the server did not count them.
     """
 
     request: int
@@ -130,6 +135,7 @@ class Completion:
     is_chat: bool = False
     provenance: Mapping[str, Any] = field(default_factory=dict, hash=False)
     last_tokens: tuple[tuple[str, Mapping[str, float]], ...] = field(default=(), hash=False)
+    is_estimated: bool = False
 
 
 class Sampler(Protocol):
