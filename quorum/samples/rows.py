@@ -11,7 +11,7 @@ from quorum.answers.extract import reference_answer
 from quorum.errors import InputError
 from quorum.types import Candidate
 
-StepScore = Literal["last", "min", "prod"]
+StepScore = Literal["last", "min", "prod", "mean"]
 ScoreTransform = Literal["sigmoid", "minmax"]
 
 STEP_SCORES: tuple[StepScore, ...] = get_args(StepScore)
@@ -188,6 +188,8 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
         answer: its answer.
         generation: its text, or an empty one if the text is not needed.
     """
+    extra = row.model_extra or {}
+    reasoning = extra.get("reasoning")
     return Candidate(
         sample=row.sample,
         answer=answer if answer and answer.strip() else None,  # some tools write "" for no answer
@@ -197,6 +199,13 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
         num_tokens=row.num_generated_tokens,
         token_prob=_probability(row.number("mean_token_prob")),
         tail_prob=_probability(row.number("tail_token_prob")),
+        is_cut_off=row.finish_reason == "length",
+        reasoning=reasoning if generation and isinstance(reasoning, str) else "",
+        columns={
+            name: number
+            for name, value in extra.items()
+            if not isinstance(value, str) and (number := row.number(name)) is not None
+        },
     )
 
 
@@ -231,6 +240,8 @@ class ScoreConverter:
             return steps[-1]
         if any(math.isnan(step) for step in steps):
             return math.nan
+        if self.step_score == "mean":
+            return math.fsum(steps) / len(steps)
         return min(steps) if self.step_score == "min" else math.prod(steps)
 
     def _probability(self, value: float | None) -> float:
