@@ -2,7 +2,7 @@
 
 import json
 import math
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -17,6 +17,7 @@ from quorum.reranking.learned.checks import CHECKS, VOTES, check_answers
 from quorum.reranking.learned.facts import FACTS, MODEL, check_facts
 from quorum.reranking.learned.facts import meaning as fact_meaning
 from quorum.reranking.learned.weights import NONE_CHECKS, probabilities, with_none
+from quorum.reranking.selector import CandidateSet, Needs, Ranking, Selector, rank_by_confidence
 from quorum.samples.parse import shown
 from quorum.samples.write import atomic_file
 from quorum.types import Candidate, FloatArray
@@ -94,6 +95,19 @@ class Reranker:
 
     def __str__(self) -> str:
         return self.summary
+
+    @property
+    def selector(self) -> Selector:
+        return RerankerSelector(self)
+
+    @property
+    def scores_alone(self) -> bool:
+        """Whether it has a part that scores a single solution."""
+        return False
+
+    def as_record(self) -> dict[str, Any]:
+        """What a resumed run compares."""
+        return asdict(self)
 
     @property
     def facts(self) -> tuple[str, ...]:
@@ -192,6 +206,35 @@ class Reranker:
             gain = None
         learned_from = fields.get("learned_from") or {}
         return cls(weights, gain, bool(fields.get("keeps_vote")), learned_from, name=f"{RERANKER}:{path}")
+
+
+@dataclass(frozen=True)
+class RerankerSelector(Selector):
+    """Chooses the answer that a reranker finds most probable."""
+
+    reranker: Reranker
+
+    @property
+    def name(self) -> str:
+        return "rr.all"
+
+    @property
+    def description(self) -> str:
+        return "the reranker's most probable answer"
+
+    @property
+    def needs(self) -> Needs:
+        return Needs(texts=True, all_samples=True)
+
+    def rank(self, samples: CandidateSet) -> Ranking:
+        arguments = samples.problem, samples.candidates, samples.labels
+        probs = self.reranker.answer_probs(*arguments).tolist()
+        scores = tuple(None if label is None else probs[label] for label in samples.labels)
+        ranking = rank_by_confidence(samples, probs, "calibrated")
+        return replace(ranking, scores=scores, explanation=self.reranker.explain(*arguments))
+
+    def check_risk(self, max_risk: float, *, num_samples: int | None, models: Collection[str]) -> None:
+        return
 
 
 def answer_table(
