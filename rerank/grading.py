@@ -14,6 +14,7 @@ from quorum.errors import InputError
 from quorum.programs.solutions import read_answer, with_language
 from quorum.reranking.gathering import ProblemRows, RowsByProblem, let_texts_answer, separate_greedy
 from quorum.reranking.judge import Judge, JudgedAnswers, judge_answers
+from quorum.reranking.repeats import join_repeats
 from quorum.reranking.strategies import Cluster, build_clusters, is_scored
 from quorum.runs.pool import Pool, num_workers
 from quorum.samples.by_problem import first_problems
@@ -65,9 +66,9 @@ class GivenGrades:
     """How `symbolic_correct` was used for a problem without an expected answer.
 
     Attributes:
-        num_mixed: clusters with both grades. A vote for them counts as wrong.
+        num_mixed: clusters with both grades. The majority of the grades decides, and a tie counts as wrong.
         num_ungraded: clusters without a grade. A vote for them counts as wrong.
-        num_other_correct: clusters with only correct grades beside the largest of them. Most are another way to write
+        num_other_correct: clusters graded as correct beside the largest of them. Most are another way to write
             the correct answer.
     """
 
@@ -166,6 +167,7 @@ class Graded:
         num_disagreements: such grades that differ from ours; ours are used.
         num_dropped_texts: solution texts that were not kept for the page.
         judged: what a judge decided; None without a judge.
+        notes: what users should know about the problems, such as that they repeat.
     """
 
     problems: tuple[GradedProblem, ...]
@@ -177,6 +179,7 @@ class Graded:
     num_disagreements: int = 0
     num_dropped_texts: int = 0
     judged: JudgedAnswers | None = None
+    notes: tuple[str, ...] = ()
 
     @property
     def has_scores(self) -> bool:
@@ -234,6 +237,8 @@ def grade_rows(
         for row, answer in _with_answers(map(with_language, rows), extract, pool=pool, re_extract=re_extract):
             collected.add(row, answer)
         problems = sorted(collected.problems.values(), key=lambda problem: (natural_order(problem.id), problem.id))
+        problems, notes = join_repeats(problems)
+        num_problems = len(problems)
         _check(problems, need_expected=need_expected, skip_unlabelled=skip_unlabelled)
         if skip_unlabelled:
             problems = [problem for problem in problems if problem.can_be_graded]
@@ -249,11 +254,12 @@ def grade_rows(
         greedy=tuple(greedy for _, greedy, _ in results),
         num_rows=collected.num_rows,
         num_greedy_kept=num_greedy_kept,
-        num_unlabelled=len(collected.problems) - len(problems),
+        num_unlabelled=num_problems - len(problems),
         num_claims=sum(len(problem.given_grades) for problem in problems if problem.expected is not None),
         num_disagreements=sum(num_disagreements for _, _, num_disagreements in results),
         num_dropped_texts=collected.num_dropped_texts,
         judged=judged,
+        notes=tuple(notes),
     )
 
 
@@ -352,7 +358,7 @@ def _grade(
 def _correct_by_given_grades(
     labels: Sequence[int | None], grades: Sequence[bool | None]
 ) -> tuple[list[int], GivenGrades]:
-    """The clusters whose graded samples are all correct, the largest first.
+    """The clusters whose graded samples are mostly correct, the largest first.
 
     Clusters are not merged just because the file grades both as correct: that would leak the solution into the vote.
     """
@@ -361,7 +367,7 @@ def _correct_by_given_grades(
         if label is not None:
             grades_of.setdefault(label, []).append(grade)
     distinct = {label: set(found) - {None} for label, found in grades_of.items()}
-    correct = [label for label, found in distinct.items() if found == {True}]
+    correct = [label for label, found in grades_of.items() if found.count(True) > found.count(False)]
     given = GivenGrades(
         num_mixed=sum(len(found) == 2 for found in distinct.values()),
         num_ungraded=sum(not found for found in distinct.values()),

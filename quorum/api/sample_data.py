@@ -13,6 +13,7 @@ from quorum.answers.policy import Policy
 from quorum.errors import InputError, unknown
 from quorum.reranking.grading import Graded, grade_rows
 from quorum.reranking.judge import Judge, default_cache
+from quorum.reranking.misfits import Misfits
 from quorum.reranking.naming import counted
 from quorum.samples import ReadCounts, ReadOptions, Row, read_records, read_rows
 from quorum.samples.detection import REMEDY
@@ -169,7 +170,8 @@ def grade_samples(
     paths, records = paths_or_records(data)
     files = sample_files(paths) if paths else []
     read = partial(read_rows, files) if paths else partial(read_records, records)
-    rows = read(options=reading, counts=counts)
+    misfits = Misfits()
+    rows = misfits.watch(read(options=reading, counts=counts))
     extraction = {"last_number": given.get("last_number", True), "re_extract": given.get("re_extract", False)}
     graded = grade_rows(
         with_progress(rows) if progress else rows,
@@ -183,8 +185,9 @@ def grade_samples(
     )
     if 0 < counts.num_rows == counts.num_blank:
         raise InputError(f"{counts.first_blank}. {RENAME}")
+    counts.add_notes([*graded.notes, *misfits.notes(graded.problems)])
     num_graded = sum(len(problem.labels) for problem in graded.problems)
-    if num_graded >= FEWEST_WRONG and not any(p.is_correct(label) for p in graded.problems for label in p.labels):
+    if num_graded >= FEWEST_WRONG and not any(any(problem.is_right) for problem in graded.problems):
         note_if_none_correct(files, records, reading, counts)
     candidates = (candidate for problem in graded.problems for candidate in problem.candidates)
     if reading.score is not None and all(candidate.score is None for candidate in candidates):

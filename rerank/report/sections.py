@@ -94,12 +94,11 @@ def _given_grades(graded: Graded) -> list[str]:
         f"No expected answer for {len(found):,} of {counted(len(graded.problems), 'problem')}. These are graded by the "
         "`symbolic_correct` of their rows."
     )
-    numbers = (
-        (sum(given.num_mixed for given in found), "with contradictory grades"),
-        (sum(given.num_ungraded for given in found), "without a grade"),
-    )
-    wrong = [f"{counted(number, 'cluster')} {kind}" for number, kind in numbers if number]
-    return [f"{text} Counted as wrong: {', '.join(wrong)}." if wrong else text]
+    if num_mixed := sum(given.num_mixed for given in found):
+        text += f" In {counted(num_mixed, 'cluster')} with contradictory grades, the majority of the grades decides."
+    if num_ungraded := sum(given.num_ungraded for given in found):
+        text += f" Counted as wrong: {counted(num_ungraded, 'cluster')} without a grade."
+    return [text]
 
 
 def _judged(graded: Graded, n: int) -> list[str]:

@@ -282,7 +282,7 @@ def test_given_grades_replace_a_missing_expected_answer() -> None:
     ]
     (warning,) = [w for w in caveats(graded, 1) if "symbolic_correct" in w]
     assert warning.startswith("No expected answer for 2 of 3 problems.")
-    assert "Counted as wrong: 1 cluster with contradictory grades, 1 cluster without a grade" in warning
+    assert "the majority of the grades decides. Counted as wrong: 1 cluster without a grade" in warning
 
 
 def test_all_clusters_graded_correct_are_correct_and_vote_separately() -> None:
