@@ -18,6 +18,7 @@ import openai
 
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.evaluator.reward_scale import RAW_REWARDS, STEP_MARKER, RewardScale, correct_label, reduced, steps_of
+from quorum.models.api_keys import key_advice, without_secrets
 from quorum.models.model_server import connect
 from quorum.runs.threads import RequestThreads
 from quorum.samples.chat import bare_solution
@@ -54,11 +55,11 @@ class ScoringClient:
 
     Args:
         url: the server's URL, without the path of an endpoint.
-        api_key: None uses OPENAI_API_KEY, if it is set.
+        api_key: see `connect`.
     """
 
     def __init__(self, url: str, *, api_key: str | None = None) -> None:
-        self.url = url
+        self.url = without_secrets(url)
         self._client = connect(url, api_key=api_key, timeout=TIMEOUT_S, max_retries=MAX_RETRIES)
         weakref.finalize(self, self._client.close)
 
@@ -86,13 +87,15 @@ class ScoringClient:
                 raise Refused(f"{self.url}: the server broke the connection.") from error
             raise Unavailable(f"{self.url}: cannot connect to the server. Start it, or check the URL.") from error
         except openai.APIStatusError as error:
-            status, said = error.status_code, " ".join(str(error.message).split())[:300]
+            status, said = error.status_code, " ".join(without_secrets(str(error.message)).split())[:300]
             if status in (NOT_SUPPORTED if is_trial else TOO_LONG):
                 refused = Refused(f"{self.url}: the server refuses the request: {said}")
                 refused.has_endpoint = status not in NO_ENDPOINT
                 raise refused from error
             if status in (401, 403):
-                raise InputError(f"{self.url}: the server rejects the API key: {said}. Set OPENAI_API_KEY.") from error
+                raise InputError(
+                    f"{self.url}: the server rejects the API key: {said}. {key_advice(self.url)}"
+                ) from error
             raise Unavailable(f"{self.url}: the server replied with status {status}: {said}") from error
         except (openai.APIError, ValueError) as error:
             raise Refused(f"{self.url}: the server's reply is not JSON.") from error
@@ -302,21 +305,23 @@ class RewardServer:
 
 
 def find_reward_server(
-    urls: Sequence[str], model: str | None, *, step_score: StepScore | None = None
+    urls: Sequence[str], model: str | None, *, step_score: StepScore | None = None, api_key: str | None = None
 ) -> RewardServer | None:
     """The reward model at some URLs; None if the model there writes text.
 
     Args:
         urls: of servers of the same model, or of one of ENDPOINTS there.
         model: its name on the servers; None for the only one.
+        api_key: see `connect`.
 
     Raises:
         InputError: the URL names an endpoint that does not score solutions.
         Unavailable: the server does not answer.
     """
-    url = urls[0].rstrip("/")
+    url = without_secrets(urls[0]).rstrip("/")
     path = next((path for path in ENDPOINTS if url.endswith(path)), None)
-    clients = [ScoringClient(one.rstrip("/").removesuffix(path or "").removesuffix("/v1")) for one in urls]
+    roots = (one.rstrip("/").removesuffix(path or "").removesuffix("/v1") for one in urls)
+    clients = [ScoringClient(root, api_key=api_key) for root in roots]
     endpoint = _find_endpoint(clients[0], {} if model is None else {"model": model}, path)
     if endpoint is None and path is not None:
         raise InputError(f"{url}: the server does not score solutions here. Check the URL, the model and its log.")

@@ -16,6 +16,7 @@ from collections.abc import Iterator, Sequence
 from types import FrameType
 from typing import Any, NoReturn
 
+from quorum.commands.released import RELEASED_OPTIONS
 from quorum.errors import MOST_COMPARED, InputError, QuorumError, explanation, unknown
 from quorum.terminal import inert, inert_stdout
 
@@ -82,7 +83,8 @@ def _run(arguments: list[str]) -> int:
         print(inert(f"interrupted. To {aim}, run: quorum {shlex.join(arguments)}"), file=sys.stderr)
         return 130
     except ImportError as error:
-        text = explanation(error)
+        trains_a_model = arguments[:1] == ["train"] and arguments[1:2] != ["reranker"]
+        text = explanation(error, needed_extra="train" if trains_a_model else None)
         if text is None:
             raise
         return _fail(text, 1)
@@ -135,6 +137,12 @@ class _Parser(argparse.ArgumentParser):
     def error(self, message: str) -> NoReturn:
         end = "" if message.endswith("?") else "."
         self.exit(2, inert(f"{self.prog}: {message}{end} See `{self.prog} --help`.\n"))
+
+    def _get_option_tuples(self, option_string: str) -> Any:
+        """The options that an abbreviation may stand for. A newer option never makes a released one ambiguous."""
+        matches = super()._get_option_tuples(option_string)
+        released = RELEASED_OPTIONS.get(self.prog.removeprefix("quorum "), "").split()
+        return [match for match in matches if match[1].removeprefix("--") in released] or matches
 
     def parse_known_args(self, args: Any = None, namespace: Any = None) -> tuple[argparse.Namespace, list[str]]:  # type: ignore[override]
         found, others = super().parse_known_args(args, namespace)

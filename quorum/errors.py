@@ -17,7 +17,6 @@ from pathlib import Path
 
 IN_MEMORY = Path("data")  # stands in for a path if rows do not come from a file
 _IN_PYTHON = {"from": "importer", "field": "fields={'OURS': 'THEIRS'}"}  # options with other names
-_PROJECTS = {"sklearn": "scikit-learn"}  # packages whose project has another name
 MOST_COMPARED = 40  # characters; comparing a long text with every name takes seconds
 
 
@@ -94,23 +93,16 @@ def explained_imports() -> Iterator[None]:
         raise ExplainedImportError(text, name=error.name, path=error.path) from None
 
 
-def explanation(error: ImportError) -> str | None:
-    """What went wrong with an import and how to fix it; None if Python's own message is enough."""
-    if isinstance(error, ExplainedImportError):
-        return str(error)
+def explanation(error: ImportError, *, needed_extra: str | None = None) -> str | None:
+    """What went wrong with an import and how to fix it; None if Python's own message is enough.
+
+    Args:
+        needed_extra: the extra that the whole job needs, which is installed instead of the extras that it includes.
+    """
+    from quorum.installation import INCLUDED, extra_with, install_command  # slow to import
+
     package = (error.name or "").partition(".")[0]
-    extra = _extra_with(package) if isinstance(error, ModuleNotFoundError) else None
-    return extra and f"{package} is not installed. Run: pip install 'quorum-math[{extra}]'"
-
-
-def _extra_with(package: str) -> str | None:
-    """The extra that installs a package; None if there is none."""
-    from importlib.metadata import PackageNotFoundError, requires  # slow to import
-
-    package = _PROJECTS.get(package, package)
-    with contextlib.suppress(PackageNotFoundError):
-        for requirement in requires("quorum-math") or []:
-            found = re.match(rf"{re.escape(package)}\b.* extra == .([\w-]+)", requirement)
-            if found and found[1] != "dev":
-                return found[1]
-    return None
+    extra = extra_with(package) if isinstance(error, ModuleNotFoundError | ExplainedImportError) else None
+    if extra in INCLUDED.get(needed_extra, ()):
+        extra = needed_extra
+    return extra and f"{package} is not installed. Run: {install_command(extra)}"

@@ -20,6 +20,7 @@ from sqlalchemy import URL, Connection, Engine, event
 from sqlalchemy.exc import ArgumentError, NoSuchModuleError, SQLAlchemyError
 
 from quorum.errors import InputError, Unavailable
+from quorum.installation import install_command
 from quorum.server.migrations import METADATA, migrate
 from quorum.server.settings import HistorySettings
 
@@ -293,7 +294,7 @@ def connect(url: str) -> Engine:
         return _sqlite(parsed) if parsed.drivername == "sqlite" else _postgresql(parsed)
     except (ImportError, NoSuchModuleError) as error:
         raise InputError(
-            f"the driver for {parsed.render_as_string()} is not installed. Run pip install 'quorum-math[postgres]'."
+            f"the driver for {parsed.render_as_string()} is not installed. Run: {install_command('postgres')}"
         ) from error
 
 

@@ -13,6 +13,7 @@ from quorum.loading import models as load
 from quorum.loading.calibration import load_calibration, load_calibrations
 from quorum.loading.generation import generation, generator_options
 from quorum.models import Evaluator, Sampler
+from quorum.models.api_keys import with_own_keys
 from quorum.models.options import Precision
 from quorum.models.speed import DEFAULT_N, default_samples, few_samples_notes
 from quorum.reranking import solver
@@ -144,7 +145,7 @@ class Solver:
         """The models, how to solve, and the notes to add to each solution."""
         from quorum.evaluator.reply_evaluator import needs_all_samples
 
-        generator, evaluator = self.generator, self._evaluator
+        generator, evaluator = with_own_keys(self.generator, self._evaluator)
         evaluator_name = evaluator if isinstance(evaluator, str) else None
         load.check_option("--device", self.device, *(name for name in (generator, evaluator) if isinstance(name, str)))
         stop = None if self.stop is None else parse_rule(self.stop, among=GUARANTEED)

@@ -1,6 +1,7 @@
 """`quorum calibrate`: turn an evaluator's scores into probabilities, and find when not to answer."""
 
 import argparse
+import shlex
 import sys
 from functools import partial
 from pathlib import Path
@@ -61,17 +62,22 @@ def run(args: argparse.Namespace) -> int:
     from quorum.commands.calibration import RISKS, calibrate, check_size
     from quorum.evaluator.scored_files import rows_to_score, scored_rows
     from quorum.loading.models import load_evaluator
-    from quorum.models.model_folder import ModelCard, check_kind, check_model_folder, read_card, write_card
+    from quorum.models.model_folder import ModelCard, check_kind, is_reranker_file, local_folder, read_card, write_card
     from quorum.models.prompts import DEFAULT_VERDICT
     from quorum.reranking.grading import grade_rows
     from quorum.samples import read_rows
 
-    if not args.evaluator.is_dir():
+    if is_reranker_file(args.evaluator):
+        raise InputError(
+            f"{args.evaluator} is a reranker, which is calibrated when it is trained. For these samples, run: quorum "
+            f"train reranker {shlex.join(map(str, args.files))} -o {shlex.quote(str(args.evaluator))}"
+        )
+    if not args.evaluator.exists():
         raise InputError(
             f"{args.evaluator}: there is no such folder, and a calibration is saved in the model's folder. Download a "
             "model from the hub with: hf download NAME --local-dir FOLDER"
         )
-    check_model_folder(args.evaluator)
+    args.evaluator = local_folder(str(args.evaluator), "evaluator")
     check_kind(args.evaluator, "evaluator")
     files = sample_files(args.files)
     rows = list(rows_to_score(read_rows(files, options=read_options(args)), limit=args.limit))

@@ -9,10 +9,10 @@ import shutil
 import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass
-from importlib.metadata import PackageNotFoundError, requires, version
 from pathlib import Path
 
-DISTRIBUTION = "quorum-math"
+from quorum.installation import DISTRIBUTION, dependencies, install_command, installed_version
+
 PURPOSES = {  # of the extras
     None: "everything",
     "api": "models behind a URL",
@@ -93,34 +93,6 @@ def inspect_environment() -> Environment:
     )
 
 
-def dependencies() -> dict[str, str | None]:
-    """Each dependency with its extra; None for the core, which comes first. Leaves out those for tests.
-
-    Empty if Quorum is not installed.
-    """
-    try:
-        requirements = requires(DISTRIBUTION) or []
-    except PackageNotFoundError:
-        return {}
-    found: dict[str, str | None] = {}
-    for requirement in requirements:
-        name = re.split(r"[^\w.-]", requirement, maxsplit=1)[0]
-        extra = re.search(r'extra == "([^"]+)"', requirement)
-        system = re.search(r'sys_platform == "([^"]+)"', requirement)
-        is_for_users = name != DISTRIBUTION and (extra is None or extra[1] != "dev")
-        if is_for_users and (system is None or system[1] == sys.platform):
-            found[name] = extra[1] if extra else None
-    return dict(sorted(found.items(), key=lambda item: item[1] or ""))
-
-
-def installed_version(distribution: str) -> str | None:
-    """The version of a distribution; None if it is not installed."""
-    try:
-        return version(distribution)
-    except PackageNotFoundError:
-        return None
-
-
 def memory_gib() -> float | None:
     """The machine's memory; None if unknown."""
     try:
@@ -173,8 +145,7 @@ def missing_packages(extras: Mapping[str, str | None], versions: Mapping[str, st
     for extra in dict.fromkeys(extras.values()):
         names = [name for name, its_extra in extras.items() if its_extra == extra and versions[name] is None]
         if names:
-            target = DISTRIBUTION if extra is None else f"'{DISTRIBUTION}[{extra}]'"
-            yield Missing(", ".join(names), PURPOSES[extra], f"pip install {target}")
+            yield Missing(", ".join(names), PURPOSES[extra], install_command(extra))
 
 
 def missing_sandbox() -> Iterator[Missing]:
@@ -188,7 +159,7 @@ def as_text(environment: Environment) -> str:
     memory = "unknown" if environment.memory_gib is None else f"{environment.memory_gib} GiB"
     return "\n".join(
         [
-            f"quorum    {environment.quorum or 'not installed: run pip install quorum-math'}",
+            f"quorum    {environment.quorum or 'not installed. Run: ' + install_command()}",
             f"python    {environment.python}",
             f"platform  {environment.platform}",
             f"cpus      {environment.num_cpus}",

@@ -327,14 +327,15 @@ def add_device_argument(parser: "argparse.ArgumentParser | argparse._ArgumentGro
     parser.add_argument("--device", help="cpu, cuda, cuda:1 or mps (default: a GPU if there is one)")
 
 
-def add_sampling_arguments(parser: argparse.ArgumentParser, *, n: int | None) -> None:
+def add_sampling_arguments(parser: argparse.ArgumentParser, *, n: int | None, has_seed: bool = True) -> None:
     """How many samples to draw, and the generator's options. Without `n`, the default depends on the machine."""
     group = parser.add_argument_group("sampling")
     shown = n or f"{DEFAULT_N}, or fewer if the generator is slow on this machine"
     group.add_argument("--n", type=positive, default=n, metavar="N", help=f"samples per problem (default: {shown})")
     for name, field in GeneratorOptions.model_fields.items():
         group.add_argument(f"--{name.replace('_', '-')}", help=field.description, **_ARGUMENTS[name])
-    group.add_argument("--seed", type=seed, default=0, help="random seed (default: 0)")
+    if has_seed:
+        group.add_argument("--seed", type=seed, default=0, help="random seed (default: 0)")
     add_device_argument(group)
 
 

@@ -97,7 +97,7 @@ def run(args: argparse.Namespace) -> int:
         check_file(args.output)
     if args.input is not None:
         check_not_read([args.input], args.output)
-    args.json = args.json or (args.output is not None and names_format(args.output))
+    args.json = args.json or (args.output is not None and names_format(args.output) and not _began_as_text(args))
     names = [field.name for field in fields(Solver) if field.init]
     options = {name: value for name, value in vars(args).items() if name in names}
     solver = Solver(**options)
@@ -112,8 +112,16 @@ def run(args: argparse.Namespace) -> int:
             args.output, settings, defaults={"n": DEFAULT_N}, overwrite=args.overwrite, keeps_settings=False
         ) as output:
             lines = list(_many(args, solver, failures, output.shards))
-            output.finish(lambda file: write_table(lines, file, name=args.output), is_whole=not failures)
+            name = args.output if args.json else args.output.with_suffix(".txt")
+            output.finish(lambda file: write_table(lines, file, name=name), is_whole=not failures)
     return 1 if failures else 0
+
+
+def _began_as_text(args: argparse.Namespace) -> bool:
+    """Whether this resumes a run of version 0.1, which wrote text without --json whatever the file's name."""
+    from quorum.runs.shards import unfinished_settings
+
+    return args.input is not None and not args.overwrite and unfinished_settings(args.output).get("json") is False
 
 
 def _write(lines: Iterable[str], output: Path | None) -> None:
@@ -132,6 +140,7 @@ def _settings(options: dict[str, Any], *, as_json: bool) -> dict[str, Any]:
     """What decides the answers and their form. A run with other settings cannot be resumed."""
     from quorum.api.solving import NO_EVALUATOR
     from quorum.loading.models import model_digest
+    from quorum.models.api_keys import recorded_name
     from quorum.models.prompts import SolutionPrompt
 
     settings = {name: value for name, value in options.items() if name != "device"} | {"json": as_json}
@@ -140,7 +149,7 @@ def _settings(options: dict[str, Any], *, as_json: bool) -> dict[str, Any]:
     settings["generator_files"] = model_digest(settings["generator"], "generator")
     if settings["evaluator"] not in (None, NO_EVALUATOR):
         settings["evaluator_files"] = model_digest(settings["evaluator"], "evaluator")
-    return settings
+    return settings | {name: recorded_name(settings[name]) for name in ("generator", "evaluator") if settings[name]}
 
 
 def _one(args: argparse.Namespace, solver: "Solver") -> Iterator[str]:

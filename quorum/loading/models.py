@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from quorum.errors import InputError
 from quorum.models import Evaluator, Sampler
+from quorum.models.api_keys import recorded_name, split_key, with_own_keys, without_secrets
 from quorum.models.mixed_sampler import MixedSampler
 from quorum.models.model_folder import (
     MODEL_FILES,
@@ -60,7 +61,7 @@ def load_generator(
         InputError: there is no such model, it was trained as an evaluator, or it takes no `precision`.
     """
     check_option("--precision", precision, name)
-    if len(names := members(name)) > 1:
+    if len(names := members(*with_own_keys(name))) > 1:
         precisions = (precision if _runs_here(one) else None for one in names)
         samplers = (
             load_generator(one, device=device, precision=its_own, chat=chat)
@@ -173,8 +174,8 @@ def _served(name: str, *, step_score: StepScore | None) -> Evaluator:
     from quorum.evaluator.reply_evaluator import UNTRAINED, LabelEvaluator
     from quorum.evaluator.reward_server import find_reward_server
 
-    urls, model = _place(name)
-    evaluator = find_reward_server(urls, model, step_score=step_score)
+    urls, model, api_key = _place(name)
+    evaluator = find_reward_server(urls, model, step_score=step_score, api_key=api_key)
     if evaluator is not None:
         evaluator.name = evaluator.name if step_score is None else f"{step_score}:{evaluator.name}"
         return evaluator
@@ -262,7 +263,7 @@ def check_option(option: str, value: str | None, *names: str | None) -> None:
     if value is not None and not any(
         value in ("cpu", "fp32") if asked_model(name) == EMBEDDED else _runs_here(name) for name in models
     ):
-        raise InputError(f"{option} {value} has no effect on {' and '.join(models)}. Remove it.")
+        raise InputError(f"{option} {value} has no effect on {' and '.join(map(recorded_name, models))}. Remove it.")
 
 
 def precision_of(name: str, asked: Precision | None) -> Precision | None:
@@ -314,7 +315,7 @@ def model_folder(name: str, kind: Kind) -> Path | None:
         return None
     if name == EMBEDDED and not has_embedded(kind):
         raise InputError(f"this installation has no embedded {kind}. Name a model with --{kind}.")
-    folder = local_folder(str(EMBEDDED_MODELS / kind) if name == EMBEDDED else name.removeprefix(VLLM))
+    folder = local_folder(str(EMBEDDED_MODELS / kind) if name == EMBEDDED else name.removeprefix(VLLM), kind)
     if folder is not None:
         check_kind(folder, kind)
     elif difflib.get_close_matches(name, [EMBEDDED], cutoff=0.8):
@@ -348,7 +349,7 @@ def engine_name(name: str, kind: Kind) -> str:
     step_score, name = split_step_score(name)
     if step_score is not None:
         return f"{step_score}:{engine_name(name, kind)}"
-    if len(names := members(name)) > 1:
+    if len(names := members(*with_own_keys(name))) > 1:
         return AND.join(engine_name(one, kind) for one in names)
     if name == EMBEDDED:
         return name
@@ -373,14 +374,17 @@ def _remote(name: str, *, chat: bool | None = None) -> "OpenAIEngine":
     """The engine for `URL#MODEL`, or for several servers of one model, `URL,URL#MODEL`."""
     from quorum.models.openai_engine import OpenAIEngine
 
-    urls, model = _place(name)
-    return OpenAIEngine(urls, model, chat=chat)
+    urls, model, api_key = _place(name)
+    return OpenAIEngine(urls, model, api_key=api_key, chat=chat)
 
 
-def _place(name: str) -> tuple[list[str], str | None]:
-    """The URLs and the model of `URL,URL#MODEL`; None for a server's only model."""
+def _place(name: str) -> tuple[list[str], str | None, str | None]:
+    """The URLs, the model and the API key of `URL,URL#MODEL#key=VARIABLE`; None for what the name leaves out."""
+    name, api_key = split_key(name)
     place, _, model = name.removeprefix(REMOTE[0]).partition("#")
     urls = place.split(",")
     if not all(url.startswith(("http://", "https://")) for url in urls):
-        raise InputError(f"{name!r} has no URL. Write URL#MODEL, such as http://127.0.0.1:8000/v1#qwen.")
-    return urls, model or None
+        raise InputError(
+            f"{without_secrets(name)!r} has no URL. Write URL#MODEL, such as http://127.0.0.1:8000/v1#qwen."
+        )
+    return urls, model or None, api_key

@@ -72,8 +72,10 @@ def is_reranker_file(path: Path) -> bool:
         return f'"kind": "{RERANKER}"'.encode() in file.read(200)
 
 
-def local_folder(name: str) -> Path | None:
+def local_folder(name: str, kind: Kind = "generator") -> Path | None:
     """The checked folder of a model; None for a name on the hub, which is NAME or OWNER/NAME.
+
+    The folder of a training run stands for the model in it; of two models, for that of this kind.
 
     Raises:
         InputError: see `check_model_folder`.
@@ -81,8 +83,10 @@ def local_folder(name: str) -> Path | None:
     looks_like_a_path = name.startswith((".", "/", "~")) or name.endswith("/") or name.count("/") > 1
     if not looks_like_a_path and not os.path.exists(name):
         return None
-    check_model_folder(Path(name))
-    folder = Path(os.path.abspath(name))  # the same name however the path is written
+    inside = (Path(name, part) for part in ("", "model", kind))
+    found = next((one for one in inside if (one / "config.json").is_file() or (one / PROBE).is_file()), Path(name))
+    check_model_folder(found)
+    folder = Path(os.path.abspath(found))  # the same name however the path is written
     return folder.relative_to(Path.cwd()) if folder.is_relative_to(Path.cwd()) else folder
 
 
@@ -123,7 +127,10 @@ def check_model_folder(folder: Path) -> None:
     if (folder / PROBE).is_file():
         return
     if not (folder / "config.json").is_file():
-        raise InputError(f"{folder}: this is not a Hugging Face model folder, because it has no config.json.")
+        raise InputError(
+            f"{folder}: this is not a Hugging Face model folder, because it has no config.json. Name the folder of a "
+            "model, or of a finished training run."
+        )
     if not any(folder.glob("*.safetensors")):
         pickles = sorted(path.name for pattern in _PICKLES for path in folder.glob(pattern))
         problem = (

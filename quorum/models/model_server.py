@@ -4,7 +4,6 @@ import contextlib
 import difflib
 import ipaddress
 import json
-import os
 import re
 import threading
 import time
@@ -19,6 +18,7 @@ import openai
 
 from quorum.answers.extract import final_marker
 from quorum.errors import InputError, QuorumError, Unavailable, unknown
+from quorum.models.api_keys import default_key, keep_secret, without_secrets
 from quorum.models.dialects import (
     OLLAMA_GREETING,
     OLLAMA_OWNER,
@@ -42,21 +42,21 @@ from quorum.models.server_errors import (
 )
 from quorum.terminal import say
 
-NO_KEY = "none"  # the client requires a key; a server without keys ignores it
-
 
 def connect(url: str, *, api_key: str | None, timeout: float | openai.Timeout, max_retries: int) -> openai.OpenAI:
     """A client of a server. It reaches this machine directly, even if the environment names a proxy.
 
     Args:
         url: the server's URL, without the path of an endpoint.
-        api_key: None uses OPENAI_API_KEY, if it is set.
+        api_key: None uses the provider's usual variable, or else OPENAI_API_KEY.
         timeout: time limit for a reply, in seconds.
         max_retries: how often a request is repeated after a failure that may pass.
     """
+    api_key = (api_key or default_key(url)).strip()  # the client would print a key that ends in a line break
+    keep_secret(api_key)
     return openai.OpenAI(
         base_url=url,
-        api_key=api_key or os.environ.get("OPENAI_API_KEY") or NO_KEY,
+        api_key=api_key,
         timeout=timeout,
         max_retries=max_retries,
         http_client=openai.DefaultHttpxClient(trust_env=False) if _is_this_machine(url) else None,
@@ -91,7 +91,7 @@ class ModelServer:
     Args:
         url: the server's URL, such as `http://127.0.0.1:8000/v1`. Without a path, `/v1` is added.
         model: the model's name on the server; None uses the only model there.
-        api_key: None uses OPENAI_API_KEY, if it is set.
+        api_key: None uses the provider's usual variable, or else OPENAI_API_KEY.
         chat: whether to use the model's chat template; None uses it if there is one.
         timeout_s: time limit for a reply.
         max_retries: how often `ServerPool` tries again, for messages. Only the list of models is retried here.
@@ -100,7 +100,7 @@ class ModelServer:
     def __init__(
         self, url: str, model: str | None, *, api_key: str | None, chat: bool | None, timeout_s: float, max_retries: int
     ) -> None:
-        self.url = _base_url(url)
+        self.url = without_secrets(_base_url(url))
         self._model = model
         self._sampling = Dialect(chat=chat is not False, may_switch=chat is None)
         # Label requests start with plain text: evaluators are trained on it, and only this endpoint echoes prompts.
@@ -112,7 +112,7 @@ class ModelServer:
         self._lock = threading.RLock()
         self._timeout_s = timeout_s
         timeout = openai.Timeout(timeout_s, connect=min(timeout_s, CONNECT_TIMEOUT_S))
-        self._client = connect(self.url, api_key=api_key, timeout=timeout, max_retries=max_retries)
+        self._client = connect(_base_url(url), api_key=api_key, timeout=timeout, max_retries=max_retries)
         weakref.finalize(self, self._client.close)
 
     @property

@@ -14,6 +14,7 @@ from typing import Any
 import openai
 
 from quorum.errors import InputError, QuorumError, Unavailable
+from quorum.models.api_keys import key_advice, without_secrets
 from quorum.terminal import say
 
 FIRST_WAIT_S, LONGEST_WAIT_S = 1.0, 60.0  # without a time in the reply; they double while the limit lasts
@@ -273,7 +274,7 @@ def _status_error(url: str, error: openai.APIStatusError, *, has_system: bool) -
         is_option = status == 400 and not rejected.is_too_long and UNSUPPORTED.search(said)
         return _option_error(url, said) if is_option else rejected
     if status in (401, 403):
-        return InputError(f"{url}: the server rejects the API key: {said} Set OPENAI_API_KEY.")
+        return InputError(f"{url}: the server rejects the API key: {said} {key_advice(url)}")
     if status == 422:
         return _option_error(url, said)
     if status == 402 or "insufficient_quota" in full_message(error):
@@ -347,5 +348,5 @@ def _said(body: Any) -> str:
 
 def one_line(text: str) -> str:
     """The start of a text on one line, without characters that control a terminal."""
-    shown = " ".join(text.split())[:MOST_SHOWN]
+    shown = " ".join(without_secrets(text).split())[:MOST_SHOWN]
     return "".join(c if c.isprintable() else c.encode("unicode_escape").decode() for c in shown)

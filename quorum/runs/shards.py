@@ -97,6 +97,12 @@ class Journal:
         self.path.unlink(missing_ok=True)
 
 
+def unfinished_settings(output: Path) -> dict[str, Any]:
+    """The settings of the interrupted run that was writing a file; empty if there is none."""
+    output = output.resolve()
+    return read_record(output.with_name(output.name + ".part") / MANIFEST) or {}
+
+
 class ShardedFile:
     """A file made from shards. Use it in a `with` block; after a crash, open it again to resume.
 

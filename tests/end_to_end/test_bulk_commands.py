@@ -11,6 +11,7 @@ import pytest
 
 from quorum.cli import main
 from quorum.commands.options import chunk_output
+from quorum.installation import install_command
 from quorum.models.model_folder import ModelCard
 from quorum.reranking import gathering as buckets
 from quorum.runs.batches import Backend, here
@@ -174,4 +175,4 @@ def test_says_how_to_install_ray(folder: Path, generator: str, capsys: pytest.Ca
         import ray  # noqa: F401
     except ModuleNotFoundError:
         assert sample(folder, "x.jsonl", generator, "--backend", "ray") == 1
-        assert "ray is not installed. Run: pip install 'quorum-math[ray]'" in capsys.readouterr().err
+        assert f"ray is not installed. Run: {install_command('ray')}" in capsys.readouterr().err

@@ -9,6 +9,7 @@ import pytest
 
 from quorum.cli import main
 from quorum.errors import InputError
+from quorum.installation import install_command
 from quorum.runs.shards import ShardedFile
 
 GOLDEN = Path(__file__).parents[1] / "golden" / "formats"
@@ -103,4 +104,4 @@ def test_a_missing_package_is_named(
     for name in ("rows.parquet", "rows.arrow"):
         (tmp_path / name).write_bytes(b"PAR1")
         assert main(["import", str(tmp_path / name)]) == 1
-        assert "Run: pip install 'quorum-math[data]'" in capfd.readouterr().err
+        assert f"Run: {install_command('data')}" in capfd.readouterr().err

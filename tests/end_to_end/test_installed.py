@@ -2,6 +2,7 @@
 
 import gzip
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -11,9 +12,10 @@ import pytest
 from quorum.embedded import DEMO_SAMPLES
 
 ROOT = Path(__file__).parents[2]
+PARTS = {name: name for name in ("evaluator", "generator", "recipes", "server")} | {"rerank": "reranking"}
 
 
-@pytest.fixture(params=["folder", "git URL"])
+@pytest.fixture(params=["folder", "zip file without links", "git URL"])
 def site(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     """A folder with only Quorum installed."""
     if request.param == "git URL":
@@ -28,6 +30,12 @@ def site(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
         (tmp_path / "source").mkdir()
         copy = ["xargs", "-0", "cp", "--parents", "--no-dereference", "--target-directory", source]
         subprocess.run(copy, cwd=ROOT, input=listed.stdout, check=True)
+    if request.param == "zip file without links":
+        for link in filter(Path.is_symlink, list((tmp_path / "source" / "quorum").iterdir())):
+            target = os.readlink(link)
+            link.unlink()
+            link.write_text(target)  # as git does with core.symlinks=false
+        source = shutil.make_archive(source, "zip", tmp_path, "source")
     options = ["--quiet", "--no-deps", "--no-build-isolation", "--disable-pip-version-check"]
     subprocess.run(
         [sys.executable, "-m", "pip", "install", *options, "--target", tmp_path / "site", source], check=True
@@ -41,6 +49,10 @@ def test_the_main_job_runs_in_another_folder(site: Path, tmp_path: Path) -> None
     run = {"cwd": tmp_path, "env": environment, "capture_output": True, "text": True}
     done = subprocess.run([sys.executable, "-c", program], **run)
     assert done.stdout.split() == [str(site / "quorum" / "__init__.py"), "True", "quorum.reranking"]
+    for folder, package in PARTS.items():
+        installed = {path.relative_to(site / "quorum" / package) for path in (site / "quorum" / package).rglob("*")}
+        listed = subprocess.run(["git", "ls-files"], cwd=ROOT / folder, capture_output=True, text=True).stdout.split()
+        assert {Path(name) for name in listed if not name.endswith(".sh")} <= installed
     samples = tmp_path / "samples.jsonl"
     samples.write_bytes(b"".join(gzip.decompress(DEMO_SAMPLES.read_bytes()).splitlines(keepends=True)[: 10 * 16]))
     done = subprocess.run([sys.executable, "-m", "quorum", "report", samples, "-o", "report"], **run)

@@ -10,6 +10,7 @@ import httpx2 as httpx
 import pytest
 
 from quorum.cli import main
+from quorum.installation import install_command
 from quorum.loading.serving import NamedModels
 from quorum.server.settings import ServeSettings
 from tests.processes import HANGS_S, wait_until
@@ -51,7 +52,7 @@ def test_stops_if_a_package_is_missing(tmp_path: Path) -> None:
     done = quorum_serve("--generator", "http://127.0.0.1:9/v1#m", PYTHONPATH=str(tmp_path))
     _, errors = done.communicate(timeout=HANGS_S)
     assert done.returncode == 1
-    assert errors.splitlines()[-1] == "quorum: openai is not installed. Run: pip install 'quorum-math[api]'"
+    assert errors.splitlines()[-1] == f"quorum: openai is not installed. Run: {install_command('api')}"
 
 
 def test_stops_if_a_library_fails(tmp_path: Path) -> None:

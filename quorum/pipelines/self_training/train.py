@@ -6,6 +6,7 @@ from pathlib import Path
 from quorum.errors import InputError
 from quorum.generator.ssft.data import check_source
 from quorum.loading.models import model_card
+from quorum.models.api_keys import with_own_keys
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
 from quorum.models.options import PromptOptions
@@ -48,7 +49,7 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
     process = this_process()
     card = None if recipe.model is None else model_card(recipe.model, "generator")
     _check_prompt(recipe, card)
-    recipe = with_chat(recipe, card)
+    recipe = _with_keys(with_chat(recipe, card))
     held_out = [HeldOut.read(path) for path in recipe.held_out_files]
     problems = ((row.id, row.problem) for row in read_problems([recipe.problems]))
     check_apart(problems, held_out, name=str(recipe.problems))
@@ -96,6 +97,15 @@ def _check_prompt(recipe: SelfTrainingRecipe, card: ModelCard | None) -> None:
                 f"sampling.{name}: the base model keeps the prompt that it was trained with. Remove this setting, or "
                 "set it in `supervised`."
             )
+
+
+def _with_keys(recipe: SelfTrainingRecipe) -> SelfTrainingRecipe:
+    """Keep the API keys of the teacher and of the writer apart."""
+    if recipe.back_translation is None:
+        return recipe
+    teacher, writer = with_own_keys(recipe.teacher, recipe.back_translation.writer)
+    section = recipe.back_translation.model_copy(update={"writer": writer})
+    return recipe.model_copy(update={"teacher": teacher, "back_translation": section})
 
 
 def with_chat(recipe: SelfTrainingRecipe, card: ModelCard | None) -> SelfTrainingRecipe:

@@ -15,13 +15,13 @@ from quorum.commands.env import (
     PURPOSES,
     Device,
     as_text,
-    dependencies,
     device_text,
     inspect_environment,
     missing_packages,
     missing_sandbox,
     threads,
 )
+from quorum.installation import dependencies, install_command
 
 
 def test_lists_dependencies_with_their_extra_and_the_core_first() -> None:
@@ -47,8 +47,8 @@ def test_missing_packages_come_with_the_command_that_installs_them() -> None:
     extras = {"numpy": None, "torch": "models", "peft": "models", "safetensors": "models", "ray": "ray"}
     versions = {**dict.fromkeys(extras), "safetensors": "0.4", "ray": "2.40"}
     numpy, models = missing_packages(extras, versions)
-    assert (numpy.name, numpy.remedy) == ("numpy", "pip install quorum-math")
-    assert (models.name, models.remedy) == ("torch, peft", "pip install 'quorum-math[models]'")
+    assert (numpy.name, numpy.remedy) == ("numpy", install_command())
+    assert (models.name, models.remedy) == ("torch, peft", install_command("models"))
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the sandbox")

@@ -8,6 +8,7 @@ import pytest
 
 import quorum
 from quorum.errors import ExplainedImportError, explained_imports, explanation
+from quorum.installation import install_command
 
 ROOT = Path(__file__).parents[3]
 
@@ -112,7 +113,7 @@ print([old for old, new in NAMES.items() if import_module(old) is not import_mod
 )
 def test_a_missing_package_is_named_with_its_extra(package: str, extra: str) -> None:
     error = ModuleNotFoundError(f"No module named '{package}.x'", name=f"{package}.x")
-    assert explanation(error) == f"{package} is not installed. Run: pip install 'quorum-math[{extra}]'"
+    assert explanation(error) == f"{package} is not installed. Run: {install_command(extra)}"
 
 
 def test_other_import_errors_keep_their_message() -> None:
@@ -123,4 +124,4 @@ def test_other_import_errors_keep_their_message() -> None:
 def test_an_explained_error_is_not_explained_again() -> None:
     with pytest.raises(ExplainedImportError) as raised, explained_imports(), explained_imports():
         raise ModuleNotFoundError(name="torch")
-    assert explanation(raised.value) == "torch is not installed. Run: pip install 'quorum-math[models]'"
+    assert explanation(raised.value) == f"torch is not installed. Run: {install_command('models')}"

@@ -1,0 +1,106 @@
+"""Quorum's extras, and the command that adds one to this installation.
+
+Quorum is not on PyPI, so the command names the folder or URL that it was installed from.
+"""
+
+import json
+import re
+import shlex
+import shutil
+import sys
+from importlib.metadata import PackageNotFoundError, distribution, requires, version
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+from urllib.request import url2pathname
+
+DISTRIBUTION = "quorum-math"
+INCLUDED: dict[str | None, tuple[str, ...]] = {"train": ("data", "models")}  # extras that include others
+_PROJECTS = {"sklearn": "scikit-learn"}  # packages whose project has another name
+
+
+def dependencies() -> dict[str, str | None]:
+    """Each dependency with its extra; None for the core, which comes first. Leaves out those for tests.
+
+    Empty if Quorum is not installed.
+    """
+    try:
+        requirements = requires(DISTRIBUTION) or []
+    except PackageNotFoundError:
+        return {}
+    found: dict[str, str | None] = {}
+    for requirement in requirements:
+        name = re.split(r"[^\w.-]", requirement, maxsplit=1)[0]
+        extra = re.search(r'extra == "([^"]+)"', requirement)
+        system = re.search(r'sys_platform == "([^"]+)"', requirement)
+        is_for_users = name != DISTRIBUTION and (extra is None or extra[1] != "dev")
+        if is_for_users and (system is None or system[1] == sys.platform):
+            found[name] = extra[1] if extra else None
+    return dict(sorted(found.items(), key=lambda item: item[1] or ""))
+
+
+def extra_with(package: str) -> str | None:
+    """The extra that installs a package, by its import name; None if there is none."""
+    return dependencies().get(_PROJECTS.get(package, package))
+
+
+def installed_version(name: str) -> str | None:
+    """The version of a distribution; None if it is not installed."""
+    try:
+        return version(name)
+    except PackageNotFoundError:
+        return None
+
+
+def install_command(extra: str | None = None) -> str:
+    """The command that installs Quorum with an extra, from where it came and with the tool that installed it."""
+    prefix = Path(sys.prefix)
+    origin = json.loads(_metadata("direct_url.json") or "{}")
+    if (prefix / "uv-receipt.toml").exists():
+        return f"uv tool install --force {_requirement(origin, _with_installed(extra))}"
+    if (prefix / "pipx_metadata.json").exists():
+        return f"pipx install --force {_requirement(origin, _with_installed(extra))}"
+    if re.fullmatch(r"archive-v\d+", prefix.resolve().parent.name):  # where uvx keeps its environments
+        return f"uvx --from {_requirement(origin, _with_installed(extra))} quorum {shlex.join(sys.argv[1:])}"
+    editable = "-e " if origin.get("dir_info", {}).get("editable") else ""
+    return f"{_pip()} {editable}{_requirement(origin, [extra] if extra else [])}"
+
+
+def _metadata(name: str) -> str | None:
+    try:
+        return distribution(DISTRIBUTION).read_text(name)
+    except PackageNotFoundError:
+        return None
+
+
+def _pip() -> str:
+    """The start of a command that installs into this environment, which need not be the active one."""
+    python = shlex.quote(sys.executable)
+    if (_metadata("INSTALLER") or "").strip() == "uv":
+        return f"uv pip install --python {python}"
+    is_active = Path(shutil.which("pip") or "").parent == Path(sys.executable).parent
+    return "pip install" if is_active else f"{python} -m pip install"
+
+
+def _with_installed(extra: str | None) -> list[str]:
+    """An extra and those that are installed, for tools that replace the environment."""
+    extras = dependencies()
+    missing = {its_extra for name, its_extra in extras.items() if installed_version(name) is None}
+    return sorted(name for name in {*extras.values()} - missing | {extra} if name)
+
+
+def _requirement(origin: dict[str, Any], extras: list[str]) -> str:
+    """Quorum with extras, quoted for a shell.
+
+    Args:
+        origin: the contents of direct_url.json; see PEP 610.
+    """
+    wanted = f"[{','.join(extras)}]" if extras else ""
+    url = origin.get("url", "")
+    if vcs := origin.get("vcs_info"):
+        return shlex.quote(f"{DISTRIBUTION}{wanted} @ {vcs['vcs']}+{url}@{vcs['commit_id']}")
+    if url and not url.startswith("file:"):
+        return shlex.quote(f"{DISTRIBUTION}{wanted} @ {url}")
+    if url and Path(path := url2pathname(urlsplit(url).path)).exists():
+        return shlex.quote(f"{path}{wanted}")
+    return f"{shlex.quote(f'.{wanted}')} (in a clone of Quorum)"
