@@ -6,8 +6,8 @@ from dataclasses import asdict, dataclass, fields
 from typing import Any
 
 from quorum.models import FinishReason
-from quorum.reranking.choice import ConfidenceKind
-from quorum.reranking.naming import counted, meaning
+from quorum.reranking.naming import counted
+from quorum.reranking.selector import ConfidenceKind
 from quorum.reranking.stopping.rules import Reason
 from quorum.reranking.strategies import Cluster
 from quorum.terminal import inert
@@ -19,11 +19,14 @@ class Usage:
     """The cost of a solution.
 
     Attributes:
-        num_samples: samples drawn, not counting failed ones.
+        num_samples: samples that count: neither failed nor cancelled.
         prompt_tokens: tokens of the problem's prompt, counted once for all samples.
-        completion_tokens: generated tokens, over all samples.
+        completion_tokens: generated tokens, over all samples, cancelled ones included.
         evaluator_tokens: tokens read by the evaluator; 0 without one.
         reasoning_tokens: the part of `completion_tokens` spent on reasoning, if known.
+        num_cancelled: samples that a stopping rule started and did not count.
+        cancelled_tokens: their part of `completion_tokens`.
+        is_estimated: whether some tokens are estimated, because a server does not count those of cancelled samples.
     """
 
     num_samples: int
@@ -31,6 +34,16 @@ class Usage:
     completion_tokens: int
     evaluator_tokens: int
     reasoning_tokens: int = 0
+    num_cancelled: int = 0
+    cancelled_tokens: int = 0
+    is_estimated: bool = False
+
+    def as_dict(self) -> dict[str, Any]:
+        """The usage as JSON values. The last three fields are there only if one of them says something."""
+        found = asdict(self)
+        if not self.num_cancelled and not self.is_estimated:
+            del found["num_cancelled"], found["cancelled_tokens"], found["is_estimated"]
+        return found
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,9 +64,7 @@ class Solution:
         solution: the text of the chosen candidate, or its program with the value of each step; None if `abstained`.
         confidence: in [0, 1]; None if there was no answer to choose. If the answer was held back because of its risk,
             this is the confidence of that answer.
-        confidence_kind: "calibrated": the probability that the answer is correct, fitted on validation problems.
-            "score share": the chosen cluster's summed score divided by the number of samples. "vote share": its size
-            divided by the number of samples. The shares are not probabilities.
+        confidence_kind: see `quorum.reranking.selector.ConfidenceKind`.
         abstained: whether no answer is given.
         reason: why no answer is given.
         degraded: whether something failed and the answer was chosen without it; see `notes`.
@@ -68,6 +79,7 @@ class Solution:
         timings: seconds.
         models: names under "generator" and "evaluator"; the latter is None without one.
         stopped: why sampling ended, with a stopping rule; "budget" if all samples were drawn. None without a rule.
+        description: of the selector, in a few words that complete "chosen by ...".
     """
 
     answer: str | None
@@ -88,17 +100,26 @@ class Solution:
     timings: Timings
     models: Mapping[str, str | None]
     stopped: Reason | None = None
+    description: str = ""
 
     def as_dict(self) -> dict[str, Any]:
-        """The solution as JSON values, without the candidates."""
+        """The solution as JSON values, without the candidates and the description."""
+        names = [field.name for field in fields(self) if field.name not in ("candidates", "description")]
         return {
-            **{field.name: getattr(self, field.name) for field in fields(self) if field.name != "candidates"},
+            **{name: getattr(self, name) for name in names},
             "notes": list(self.notes),
             "clusters": [cluster_dict(cluster) for cluster in self.clusters],
-            "usage": asdict(self.usage),
+            "usage": self.usage.as_dict(),
             "timings": asdict(self.timings),
             "models": dict(self.models),
         }
+
+
+@dataclass(frozen=True, slots=True)
+class SamplesStarted:
+    """These samples have got a slot. Only with a stopping rule, and an engine that can cancel."""
+
+    samples: tuple[int, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,6 +134,31 @@ class SampleDrawn:
     candidate: Candidate
     finish_reason: FinishReason
     error: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class RaceStanding:
+    """The answer that leads a race, its lead in votes, and the lead that would end the race now."""
+
+    answer: str | None
+    lead: float
+    needed: float
+
+
+@dataclass(frozen=True, slots=True)
+class SampleCancelled:
+    """The stopping rule was met, and this sample does not count.
+
+    Most were still running. A rule with a guarantee also drops samples that have arrived before their turn.
+
+    Attributes:
+        num_tokens: generated until then.
+        is_estimated: see `Usage`.
+    """
+
+    sample: int
+    num_tokens: int
+    is_estimated: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,7 +183,7 @@ class Solved:
     solution: Solution
 
 
-Event = SampleDrawn | SamplesClustered | SampleScored | Solved
+Event = SamplesStarted | SampleDrawn | RaceStanding | SampleCancelled | SamplesClustered | SampleScored | Solved
 
 
 def cluster_dict(cluster: Cluster) -> dict[str, Any]:
@@ -204,22 +250,26 @@ def _answer(solution: Solution) -> str:
 def _reasons(solution: Solution) -> str:
     if solution.confidence is None:
         return ""
-    description = meaning(solution.strategy, len(solution.candidates), solution.parameter)
-    lines = [f"Chosen by {solution.strategy}: {description}."]
+    lines = [f"Chosen by {solution.strategy}: {solution.description}."]
     if not _is_chosen(solution.clusters[0], solution):
         lines.append(f"The majority vote would have chosen {_short(solution.clusters[0].answer)}.")
     kind = f"{solution.confidence_kind}, not a calibrated probability"
     if solution.confidence_kind == "calibrated":
         kind = "calibrated: the share of such answers that was correct on validation problems"
+    elif solution.confidence_kind == "uncalibrated":
+        kind = "an estimate that is not calibrated for these samples"
     lines.append(f"Confidence: {solution.confidence:.2f} ({kind}).")
     return "\n".join(lines)
 
 
 def _cost(solution: Solution) -> str:
     usage, timings = solution.usage, solution.timings
-    parts = [counted(usage.num_samples, "sample"), f"{usage.completion_tokens:,} tokens generated"]
+    about = "about " if usage.is_estimated else ""
+    parts = [counted(usage.num_samples, "sample"), f"{about}{usage.completion_tokens:,} tokens generated"]
     if usage.reasoning_tokens:
         parts[-1] += f" ({usage.reasoning_tokens:,} of them reasoning)"
+    if usage.num_cancelled:
+        parts.append(f"{about}{usage.cancelled_tokens:,} of them in {counted(usage.num_cancelled, 'cancelled sample')}")
     if usage.evaluator_tokens:
         parts.append(f"{usage.evaluator_tokens:,} tokens scored")
     times = f"{timings.generate_s:.1f} s sampling, {timings.score_s:.1f} s scoring"

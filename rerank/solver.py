@@ -5,22 +5,25 @@ scores each distinct text once, and only in clusters that the strategy may choos
 """
 
 from collections import Counter
-from collections.abc import Generator, Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import partial
 from time import perf_counter
 
-from quorum.answers import cluster
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError
 from quorum.models import Completion, Evaluator, Sampler, SamplingParams
+from quorum.models.names import members
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
-from quorum.models.protocols import AnswerEvaluator
+from quorum.models.slots import has_slots
 from quorum.programs.solutions import read_answer, with_values
-from quorum.reranking.choice import Choice, ChoiceOptions, make_choice
+from quorum.reranking.choice import Choice, ChoiceOptions, choose_answer
+from quorum.reranking.sampling import Count, Sampling
 from quorum.reranking.scoring import ScoredOnce
+from quorum.reranking.selector import candidate_set, tie_order
+from quorum.reranking.selectors import make_selector
 from quorum.reranking.solution import (
     Event,
-    SampleDrawn,
     SamplesClustered,
     SampleScored,
     Solution,
@@ -28,21 +31,16 @@ from quorum.reranking.solution import (
     Timings,
     Usage,
 )
-from quorum.reranking.stopping.lossless import eligible
-from quorum.reranking.stopping.rules import Reason, StopRule, Watch, check_rule, stop_note
+from quorum.reranking.stopping.rules import StopRule, Watch, check_rule, stop_note
 from quorum.reranking.strategies import (
     MOST_PROBABLE,
     VOTE,
     WEIGHTED_VOTE,
-    Cluster,
     Order,
-    Selection,
-    build_clusters,
-    choose,
     find_strategy,
     largest_clusters,
 )
-from quorum.seeds import random_order, sample_seed
+from quorum.seeds import sample_seed
 from quorum.types import Candidate, Problem
 
 DEFAULT_STRATEGY = "w.rr.majk"  # with an evaluator; without one, VOTE
@@ -50,17 +48,16 @@ DEFAULT_STRATEGY = "w.rr.majk"  # with an evaluator; without one, VOTE
 
 @dataclass(frozen=True, kw_only=True)
 class SolveOptions(ChoiceOptions):
-    """How to solve; see also `ChoiceOptions`.
+    """How to solve; see also `SelectorOptions`.
 
     Attributes:
-        strategy: None for w.rr.majk with an evaluator, rr.all with a reranker, and maj1 without.
         num_samples: number of samples to draw.
         params: how to draw tokens.
         prompt: the generator's prompt.
         seed: of the run. With the problem's id it determines the samples, as in `quorum sample`, and breaks ties, as
             in `quorum rerank`.
         policy: which answers are equal.
-        stop: may end the sampling before `num_samples`; samples are then drawn in rounds. None draws all at once.
+        stop: may end the sampling before `num_samples`. None draws all at once.
     """
 
     num_samples: int
@@ -79,22 +76,19 @@ class ProblemSolver:
         evaluator: None chooses by majority vote.
         options: how to solve.
 
+    Attributes:
+        selector: chooses the answer.
+
     Raises:
-        InputError: an option out of range, a strategy that needs an evaluator without one, or a minimum confidence
-            without a calibration.
+        InputError: an option is out of range, or the options do not work together; see `make_selector`.
     """
 
     def __init__(self, sampler: Sampler, evaluator: Evaluator | None = None, *, options: SolveOptions) -> None:
-        scores_answers = isinstance(evaluator, AnswerEvaluator)
-        options = replace(options, scores_answers=scores_answers)
         _check(options)
-        name = strategy_name(
-            options.strategy, has_evaluator=evaluator is not None, scores_answers=scores_answers, stop=options.stop
+        self._sampler, self._evaluator, self._options = sampler, evaluator, options
+        self.selector = make_selector(
+            options, evaluator, stop=options.stop, num_samples=options.num_samples, models=members(sampler.name)
         )
-        self._sampler = sampler
-        self._evaluator = evaluator
-        self._options = replace(options, strategy=name)
-        self._strategy = find_strategy(name)
 
     def solve(self, problem: Problem) -> Solution:
         """Solve a problem.
@@ -110,77 +104,93 @@ class ProblemSolver:
         """Solve a problem and report progress.
 
         Yields a `SampleDrawn` for each sample in order of arrival, `SamplesClustered`, a `SampleScored` for each scored
-        sample, and `Solved`. Closing the iterator ends the sampling. The order of arrival does not change the solution.
-        If the generator declines the problem, there is only `Solved`.
+        sample, and `Solved`. A stopping rule adds `SamplesStarted`, `RaceStanding` and `SampleCancelled`, and scores
+        samples as they arrive. If the generator declines the problem, there is only `Solved`.
+
+        Closing the iterator ends the sampling. The order of arrival changes the solution only in a race.
 
         Raises:
             QuorumError: every sample failed.
         """
-        start_s, scorer = perf_counter(), ScoredOnce(self._evaluator, problem.text)
+        options, start_s, scorer = self._options, perf_counter(), ScoredOnce(self._evaluator, problem.text)
         reason = why_declined(self._sampler, problem.text)
         if reason is not None:
             yield Solved(self._declined(reason))
             return
-        order = random_order(self._options.seed, problem.id)
-        completions, sampling_error, stopped = yield from self._sample(problem, scorer, order)
-        drawn = sorted((c for c in completions if c.finish_reason != "error"), key=lambda c: c.sample)
+        order = tie_order(options.seed, problem.text, fallback=problem.id)
+        seeds = tuple(sample_seed(options.seed, problem.id, i) for i in range(options.num_samples))
+        request = options.prompt.request(problem.text, seeds)
+        sampling = Sampling(self._sampler, request, options.params, partial(self._candidate, problem))
+        count = None if options.stop is None else self._count(options.stop, scorer, order)
+        if count is None:
+            yield from sampling.all_at_once()
+        else:
+            yield from sampling.in_slots(count) if self._can_cancel else sampling.in_rounds(count)
+        drawn = [sampling.candidates[c.sample] for c in sampling.completions.values() if c.finish_reason != "error"]
         if not drawn:
-            all_failed = f"{self._sampler.name}: all {self._options.num_samples} samples failed"
-            raise sampling_error or QuorumError(all_failed + _first_error(completions))
+            all_failed = f"{self._sampler.name}: all {options.num_samples} samples failed"
+            raise sampling.error or QuorumError(all_failed + _first_error(sampling))
         generate_s = perf_counter() - start_s - scorer.took_s
 
-        candidates = [self._candidate(problem, completion) for completion in drawn]
-        labels = cluster([candidate.answer for candidate in candidates], policy=self._options.policy)
-        clusters = build_clusters(candidates, labels)
-        yield SamplesClustered(tuple(largest_clusters(clusters, order=order)))
+        samples = candidate_set(problem.text, drawn, order=order, policy=options.policy)
+        yield SamplesClustered(tuple(largest_clusters(samples.clusters, order=order)))
+        choice = choose_answer(self.selector, samples, scorer=scorer, max_risk=options.max_risk)
+        for sample, score in choice.new_scores.items():
+            if count is None or sample not in count.scores:
+                yield SampleScored(sample, score)
+        timings = Timings(generate_s, scorer.took_s, perf_counter() - start_s - generate_s - scorer.took_s)
+        yield Solved(self._solution(choice, sampling, scorer, timings))
 
-        if self._options.scores_answers:
-            scores = scorer.score_answers(candidates, labels)
-        else:
-            scores = scorer.score(self._worth_scoring(clusters, first_sample=drawn[0].sample, order=order))
-        for sample, score in scores.items():
-            yield SampleScored(sample, score)
-        candidates = [replace(candidate, score=scores.get(candidate.sample)) for candidate in candidates]
-        choice = make_choice(candidates, labels, self._options, order=order)
+    def _count(self, rule: StopRule, scorer: ScoredOnce, order: Order) -> Count:
+        watch = Watch(
+            rule,
+            strategy=self.selector.name,
+            budget=self._options.num_samples,
+            scored=self._evaluator is not None,
+            order=order,
+            k=self._options.k,
+            top_n=self._options.top_n,
+        )
+        return Count(watch, scorer if self.selector.needs.scores else None, self._options.policy)
 
-        num_asked = self._options.num_samples if stopped in (None, "budget") else len(completions)
-        failures = _failures(completions, num_asked, sampling_error, choice, scorer)
+    @property
+    def _can_cancel(self) -> bool:
+        """Whether samples can run in slots. An evaluator that asks the generator would have to wait for all of them."""
+        return has_slots(self._sampler) and getattr(self._evaluator, "sampler", None) is not self._sampler
+
+    def _solution(self, choice: Choice, sampling: Sampling, scorer: ScoredOnce, timings: Timings) -> Solution:
+        budget = self._options.num_samples
+        num_asked = budget if sampling.stopped in (None, "budget") else len(sampling.completions)
+        failures = _failures(sampling, num_asked, choice, scorer)
         chosen = None if choice.selection is None else choice.selection.candidate
         given = None if choice.reason else chosen
-        rerank_s = perf_counter() - start_s - generate_s - scorer.took_s
-        yield Solved(
-            Solution(
-                answer=None if given is None else given.answer,
-                solution=None if given is None else with_values(given.generation),
-                confidence=choice.confidence,
-                confidence_kind=choice.confidence_kind,
-                abstained=given is None,
-                reason=choice.reason,
-                degraded=bool(failures),
-                notes=(
-                    *_how_chosen(drawn, choice.selection, has_evaluator=self._evaluator is not None),
-                    *_mixed(candidates),
-                    *failures,
-                    *stop_note(self._options.stop, stopped, num_asked, self._options.num_samples),
-                    *scorer.notes(candidates, labels),
-                ),
-                strategy=choice.strategy,
-                parameter=find_strategy(choice.strategy).parameter_value(k=self._options.k, top_n=self._options.top_n),
-                sample=None if chosen is None else chosen.sample,
-                clusters=choice.clusters,
-                candidates=tuple(candidates),
-                num_failed=num_asked - len(candidates),
-                usage=Usage(
-                    num_samples=len(drawn),
-                    prompt_tokens=drawn[0].num_prompt_tokens,
-                    completion_tokens=sum(completion.num_tokens for completion in drawn),
-                    evaluator_tokens=scorer.num_tokens,
-                    reasoning_tokens=sum(completion.num_reasoning_tokens or 0 for completion in drawn),
-                ),
-                timings=Timings(generate_s, scorer.took_s, rerank_s),
-                models=self._models,
-                stopped=stopped,
-            )
+        return Solution(
+            answer=None if given is None else given.answer,
+            solution=None if given is None else with_values(given.generation),
+            confidence=choice.confidence,
+            confidence_kind=choice.confidence_kind,
+            abstained=given is None,
+            reason=choice.reason,
+            degraded=bool(failures),
+            notes=(
+                *_how_chosen(choice, has_evaluator=self._evaluator is not None),
+                *_mixed(choice.candidates),
+                *failures,
+                *stop_note(self._options.stop, sampling.stopped, num_asked, budget),
+                *([scorer.note] if scorer.note else []),
+                *choice.notes,
+            ),
+            strategy=choice.strategy,
+            parameter=choice.parameter,
+            sample=None if chosen is None else chosen.sample,
+            clusters=choice.clusters,
+            candidates=choice.candidates,
+            num_failed=num_asked - len(choice.candidates),
+            usage=_usage(sampling, scorer),
+            timings=timings,
+            models=self._models,
+            stopped=sampling.stopped,
+            description=choice.description,
         )
 
     @property
@@ -199,8 +209,8 @@ class ProblemSolver:
             reason=reason,
             degraded=False,
             notes=(),
-            strategy=self._strategy.name,
-            parameter=self._strategy.parameter_value(k=self._options.k, top_n=self._options.top_n),
+            strategy=self.selector.name,
+            parameter=self.selector.parameter,
             sample=None,
             clusters=(),
             candidates=(),
@@ -208,64 +218,6 @@ class ProblemSolver:
             usage=Usage(num_samples=0, prompt_tokens=0, completion_tokens=0, evaluator_tokens=0),
             timings=Timings(0.0, 0.0, 0.0),
             models=self._models,
-        )
-
-    def _sample(
-        self, problem: Problem, scorer: ScoredOnce, order: Order
-    ) -> Generator[Event, None, tuple[list[Completion], QuorumError | None, Reason | None]]:
-        """Draw samples until the budget is used or the stopping rule is met.
-
-        Returns the completions, the error if the engine failed, and why the rule ended the sampling.
-        """
-        completions: list[Completion] = []
-        reason: Reason | None = None
-        samples = range(self._options.num_samples)
-        if self._options.stop is not None:
-            samples = range(self._watch(self._options.stop, order).num_until_stop())
-        while samples:
-            seeds = tuple(sample_seed(self._options.seed, problem.id, i) for i in samples)
-            request = replace(self._options.prompt.request(problem.text, seeds), samples=tuple(samples))
-            try:
-                for completion in self._sampler.sample([request], self._options.params):
-                    completion = replace(completion, sample=samples[completion.sample])
-                    completions.append(completion)
-                    yield SampleDrawn(self._candidate(problem, completion), completion.finish_reason, completion.error)
-            except InputError:
-                raise
-            except QuorumError as error:
-                return completions, error, None
-            samples, reason = self._next_samples(problem, completions, scorer, order)
-        return completions, None, reason
-
-    def _next_samples(
-        self, problem: Problem, completions: Sequence[Completion], scorer: ScoredOnce, order: Order
-    ) -> tuple[range, Reason | None]:
-        """The samples of the next round; an empty range and the reason to stop."""
-        if self._options.stop is None:
-            return range(0), None
-        watch = self._watch(self._options.stop, order)
-        candidates = [self._candidate(problem, c) for c in sorted(completions, key=lambda c: c.sample)]
-        labels = cluster([candidate.answer for candidate in candidates], policy=self._options.policy)
-        scores: dict[int, float | None] = {}
-        if self._strategy.needs_scores:
-            scores = scorer.score([c for c in candidates if c.answer is not None])
-        for candidate, label in zip(candidates, labels, strict=True):
-            is_pending = self._evaluator is not None and candidate.sample not in scores
-            watch.add(candidate.sample, label, scores.get(candidate.sample), pending=is_pending)
-        all_failed = all(completion.finish_reason == "error" for completion in completions)
-        if watch.reason == "budget" or (watch.reason is not None and not all_failed):
-            return range(0), watch.reason
-        return range(len(candidates), len(candidates) + watch.num_until_stop()), None
-
-    def _watch(self, rule: StopRule, order: Order) -> Watch:
-        return Watch(
-            rule,
-            strategy=self._strategy.name,
-            budget=self._options.num_samples,
-            scored=self._evaluator is not None,
-            order=order,
-            k=self._options.k,
-            top_n=self._options.top_n,
         )
 
     def _candidate(self, problem: Problem, completion: Completion) -> Candidate:
@@ -283,14 +235,9 @@ class ProblemSolver:
             num_tokens=completion.num_tokens,
             token_prob=completion.mean_token_prob,
             tail_prob=completion.tail_token_prob,
+            reasoning=completion.reasoning or "",
+            is_cut_off=completion.finish_reason == "length",
         )
-
-    def _worth_scoring(self, clusters: Sequence[Cluster], *, first_sample: int, order: Order) -> Sequence[Candidate]:
-        """The candidates whose scores can change the answer or the solution that is shown, by sample index."""
-        if self._strategy.needs_scores:
-            return eligible(self._strategy, clusters, k=self._options.k)
-        chosen = choose(self._strategy.name, clusters, first_sample=first_sample, order=order, k=self._options.k)
-        return () if chosen is None or self._strategy.among == "first" else chosen.cluster.candidates
 
 
 def why_declined(sampler: Sampler, question: str) -> str | None:
@@ -329,30 +276,37 @@ def strategy_name(
 
 
 def _check(options: SolveOptions) -> None:
-    for name in ("num_samples", "k", "top_n"):
-        if getattr(options, name) < 1:
-            raise InputError(f"`{name}` must be at least 1; got {getattr(options, name)}")
+    if options.num_samples < 1:
+        raise InputError(f"`num_samples` must be at least 1; got {options.num_samples}")
     if options.params.temperature == 0 and options.num_samples > 1:
         raise InputError(
             f"at temperature 0 all {options.num_samples} samples are the same. Draw one sample, or use a higher "
             "temperature."
         )
-    if options.min_confidence is not None and options.calibrate is None and not options.scores_answers:
-        raise InputError("a minimum confidence needs a calibrated evaluator. Run `quorum calibrate` first.")
 
 
-def _failures(
-    completions: Sequence[Completion],
-    num_asked: int,
-    sampling_error: QuorumError | None,
-    choice: Choice,
-    scorer: ScoredOnce,
-) -> list[str]:
+def _usage(sampling: Sampling, scorer: ScoredOnce) -> Usage:
+    drawn = [
+        completion for _, completion in sorted(sampling.completions.items()) if completion.finish_reason != "error"
+    ]
+    paid = drawn + sampling.cancelled
+    return Usage(
+        num_samples=len(drawn),
+        prompt_tokens=drawn[0].num_prompt_tokens,
+        completion_tokens=sum(completion.num_tokens for completion in paid),
+        evaluator_tokens=scorer.num_tokens,
+        reasoning_tokens=sum(completion.num_reasoning_tokens or 0 for completion in paid),
+        num_cancelled=len(sampling.cancelled),
+        cancelled_tokens=sum(completion.num_tokens for completion in sampling.cancelled),
+        is_estimated=any(completion.is_estimated for completion in paid),
+    )
+
+
+def _failures(sampling: Sampling, num_asked: int, choice: Choice, scorer: ScoredOnce) -> list[str]:
     """A sentence for samples that failed, and one for scores that are missing."""
     found = []
-    num_failed = num_asked - sum(completion.finish_reason != "error" for completion in completions)
-    if num_failed:
-        why = f": {sampling_error}" if sampling_error else f"{_first_error(completions)}."
+    if num_failed := num_asked - len(choice.candidates):
+        why = f": {sampling.error}" if sampling.error else f"{_first_error(sampling)}."
         found.append(f"{num_failed} of {num_asked} samples failed{why}")
     if scorer.error is not None or choice.fell_back:
         why = str(scorer.error or "it could not score any solution.")
@@ -360,13 +314,15 @@ def _failures(
     return found
 
 
-def _how_chosen(completions: Sequence[Completion], selection: Selection | None, *, has_evaluator: bool) -> list[str]:
+def _how_chosen(choice: Choice, *, has_evaluator: bool) -> list[str]:
     """What users should know about the choice, or why there is none."""
-    if selection is not None:
-        notes = [] if has_evaluator else ["There is no evaluator, so the majority vote chose the answer."]
-        return notes + (["Another answer ranked equally, so one was chosen at random."] if selection.is_tied else [])
-    num_cut_off = sum(completion.finish_reason == "length" for completion in completions)
-    return [f"{num_cut_off} of {len(completions)} samples reached the token limit."] if num_cut_off else []
+    if choice.selection is not None:
+        is_default = not has_evaluator and choice.strategy == VOTE
+        notes = ["There is no evaluator, so the majority vote chose the answer."] if is_default else []
+        is_tied = choice.selection.is_tied
+        return notes + (["Another answer ranked equally, so one was chosen at random."] if is_tied else [])
+    num_cut_off = sum(candidate.is_cut_off for candidate in choice.candidates)
+    return [f"{num_cut_off} of {len(choice.candidates)} samples reached the token limit."] if num_cut_off else []
 
 
 def _mixed(candidates: Sequence[Candidate]) -> list[str]:
@@ -376,6 +332,6 @@ def _mixed(candidates: Sequence[Candidate]) -> list[str]:
     return [f"The samples come from several models: {shares}."] if len(counts) > 1 else []
 
 
-def _first_error(completions: Sequence[Completion]) -> str:
-    errors = [c.error for c in sorted(completions, key=lambda c: c.sample) if c.error]
+def _first_error(sampling: Sampling) -> str:
+    errors = [completion.error for _, completion in sorted(sampling.completions.items()) if completion.error]
     return f", the first with: {errors[0]}" if errors else ""

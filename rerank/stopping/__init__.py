@@ -1,5 +1,5 @@
 """When to stop sampling, and which samples to score."""
 
-from quorum.reranking.stopping.rules import GUARANTEED, StopRule, VoteStop, Watch, parse_rule
+from quorum.reranking.stopping.rules import GUARANTEED, LIVE_RULES, StopRule, VoteStop, Watch, parse_rule
 
-__all__ = ["GUARANTEED", "StopRule", "VoteStop", "Watch", "parse_rule"]
+__all__ = ["GUARANTEED", "LIVE_RULES", "StopRule", "VoteStop", "Watch", "parse_rule"]

@@ -7,10 +7,11 @@ Shapes: Q games (a problem with its samples in one order), N samples, C clusters
 appear. Column 0 collects samples without an answer, and the last column stands for a cluster that is still to come.
 """
 
+import contextlib
 from collections.abc import Sequence
 from copy import deepcopy
 from dataclasses import dataclass
-from math import ceil
+from math import ceil, inf
 from operator import neg
 from typing import Literal
 
@@ -21,6 +22,7 @@ from quorum.answers import cluster
 from quorum.errors import InputError, unknown
 from quorum.reranking.stopping.bets import Bets, IntArray, ModeBets
 from quorum.reranking.stopping.lossless import Tally, is_decided
+from quorum.reranking.stopping.race import DEFAULT_LEAD, DEFAULT_SLOTS, Race
 from quorum.reranking.strategies import (
     DEFAULT_K,
     DEFAULT_TOP_N,
@@ -39,11 +41,14 @@ EXAMPLES = {
     "lossless": "lossless",
     "anytime": "anytime:0.05",
     "budget": "budget:0.05",
+    "race": "race",
     "beta": "beta:0.95",
     "share": "share:0.75",
     "fixed": "fixed:8",
 }
 GUARANTEED = ("lossless", "anytime", "budget")
+LIVE_RULES = (*GUARANTEED, "race")  # those that the solver takes
+MAX_SLOTS = 1024
 MIN_FOR_SHARE = 4  # one sample always agrees with itself
 MAX_ROUNDS = 16
 
@@ -57,15 +62,22 @@ class StopRule:
             generator's most likely one, wrong with probability `parameter` at most. "budget": the leading answer would
             also lead after all samples, wrong with probability `parameter` at most. "beta": AdaptiveConsistency's
             comparison of the leader with the runner-up. "share": the leader has this share of at least four samples.
-            "fixed": after this number of samples.
+            "fixed": after this number of samples. "race": one answer leads by this number of votes; see `Race`.
         parameter: see `name`; None for lossless.
+        slots: samples that run at a time in a race; None for other rules.
     """
 
     name: str
     parameter: float | None = None
+    slots: int | None = None
 
     def __str__(self) -> str:
-        return self.name if self.parameter is None else f"{self.name}:{self.parameter:g}"
+        return ":".join([self.name, *(f"{number:g}" for number in (self.parameter, self.slots) if number is not None)])
+
+    @property
+    def is_race(self) -> bool:
+        """Whether samples count in the order in which they finish, and not in their own."""
+        return self.name == "race"
 
     @property
     def is_guaranteed(self) -> bool:
@@ -73,12 +85,16 @@ class StopRule:
 
     @property
     def needs_vote(self) -> bool:
-        """Whether the guarantee is about the cluster with most votes or the largest sum; see `settling_strategies`."""
+        """Whether the rule follows the cluster with most votes or the largest sum; see `settling_strategies`."""
+        return self.has_bets or self.is_race
+
+    @property
+    def has_bets(self) -> bool:
         return self.name in ("anytime", "budget")
 
 
 def parse_rule(text: str, *, among: Sequence[str] = tuple(EXAMPLES)) -> StopRule:
-    """Parse `lossless`, `anytime:0.05`, `budget:0.05`, `beta:0.95`, `share:0.75` or `fixed:8`.
+    """Parse `lossless`, `anytime:0.05`, `budget:0.05`, `race`, `race:3:8`, `beta:0.95`, `share:0.75` or `fixed:8`.
 
     Raises:
         InputError: an unknown name, or a parameter that is missing or out of range.
@@ -90,6 +106,8 @@ def parse_rule(text: str, *, among: Sequence[str] = tuple(EXAMPLES)) -> StopRule
         if number:
             raise InputError(f"the stopping rule lossless takes no number; got {text!r}")
         return StopRule(name)
+    if name == "race":
+        return _parse_race(text)
     try:
         parameter = float(number)
     except ValueError:
@@ -101,8 +119,21 @@ def parse_rule(text: str, *, among: Sequence[str] = tuple(EXAMPLES)) -> StopRule
     return StopRule(name, parameter)
 
 
+def _parse_race(text: str) -> StopRule:
+    _, *numbers = text.split(":")
+    with contextlib.suppress(ValueError):
+        lead = float(numbers[0]) if numbers else DEFAULT_LEAD
+        slots = int(numbers[1]) if len(numbers) > 1 else DEFAULT_SLOTS
+        if len(numbers) <= 2 and 0 < lead < inf and 1 <= slots <= MAX_SLOTS:
+            return StopRule("race", lead, slots)
+    raise InputError(
+        f"a race takes the lead that ends it, above 0, and 1 to {MAX_SLOTS:,} samples at a time; got {text!r}. Write "
+        f"race, race:{DEFAULT_LEAD:g} or race:{DEFAULT_LEAD:g}:{DEFAULT_SLOTS}."
+    )
+
+
 def settling_strategies() -> list[str]:
-    """The strategies that `anytime` and `budget` work with: all samples vote, with equal or unequal weights."""
+    """The strategies that `anytime`, `budget` and `race` work with: all samples vote, with equal or unequal weights."""
     return [name for name, strategy in STRATEGIES.items() if strategy.among == "all" and strategy.rank_by != "max"]
 
 
@@ -128,6 +159,9 @@ class Watch:
         k, top_n: see `quorum.reranking.strategies.select`.
         ends_when_decided: for rules with a guarantee, stop also when the remaining samples cannot change the answer.
 
+    Attributes:
+        race: the standings, if the rule is a race.
+
     Raises:
         InputError: the rule does not work with the strategy.
     """
@@ -146,17 +180,26 @@ class Watch:
     ) -> None:
         check_rule(rule, strategy)
         self._ends_when_decided = ends_when_decided and rule.is_guaranteed
-        self._rule, self._strategy, self._budget, self._k, self._top_n = rule, STRATEGIES[strategy], budget, k, top_n
+        self.rule, self._strategy, self._budget, self._k, self._top_n = rule, STRATEGIES[strategy], budget, k, top_n
         self._tally = Tally(scored=scored, order=order)
         self._bets: ModeBets | None = None
-        if rule.needs_vote and rule.parameter is not None:
+        if rule.has_bets and rule.parameter is not None:
             self._bets = ModeBets(rule.parameter, horizon=budget if rule.name == "budget" else None)
+        self.race = Race(rule.parameter or DEFAULT_LEAD, budget=budget) if rule.is_race else None
+        self.scored = scored
+
+    @property
+    def num_slots(self) -> int:
+        """How many samples to keep running, asked before the first one: at least those that the rule cannot spare."""
+        return self.rule.slots or max(DEFAULT_SLOTS, self.num_until_stop())
 
     def add(self, sample: int, label: int | None, score: float | None, *, pending: bool = False) -> None:
         """Add a sample; see `Tally.add`. A failed sample counts as one without an answer."""
         self._tally.add(sample, label, score, pending=pending)
         if self._bets is not None:
             self._bets.add(label, self._strategy.vote(score) if label is not None else 0.0)
+        if self.race is not None:
+            self.race.add(label, self._strategy.vote(score))
 
     @property
     def reason(self) -> Reason | None:
@@ -165,6 +208,8 @@ class Watch:
         "decided": the remaining samples cannot change the answer. "settled": the rule is met. "budget": all samples
         are drawn.
         """
+        if self.race is not None:
+            return self.race.reason
         if self._tally.num_samples >= self._budget:
             return "budget"
         if self._ends_when_decided and self._is_decided():
@@ -172,11 +217,14 @@ class Watch:
         return "settled" if self._is_settled() else None
 
     def num_until_stop(self) -> int:
-        """The number of samples to draw next.
+        """The number of samples in the next round, for a sampler that cannot cancel.
 
         This is the smallest number after which the rule could stop, which happens if all agree with the leader and get
         a score of 1. None of them is wasted. It is at least a sixteenth of the budget, to limit the number of rounds.
+        A race fills its slots.
         """
+        if self.rule.slots is not None:
+            return min(self.rule.slots, self._budget - self._tally.num_samples)
         ahead, most = deepcopy(self), self._budget - self._tally.num_samples
         label = self._tally.leader(self._strategy if self._strategy.rank_by == "sum" else STRATEGIES[VOTE])
         for number in range(1, most):
@@ -190,7 +238,7 @@ class Watch:
         return is_decided(self._tally, self._strategy, remaining=remaining, k=self._k, top_n=self._top_n)
 
     def _is_settled(self) -> bool:
-        rule, num_samples = self._rule, self._tally.num_samples
+        rule, num_samples = self.rule, self._tally.num_samples
         if self._bets is not None:
             leader = self._tally.leader(self._strategy)
             return leader is not None and self._bets.is_settled(leader)
@@ -254,6 +302,7 @@ def stop_note(rule: StopRule | None, reason: Reason | None, num_samples: int, bu
             "at most",
             "budget": f"this answer would also lead after all samples, with an error probability of {rule.parameter:g} "
             "at most",
+            "race": "one answer led the race by enough. A race has no guarantee, and favours short solutions",
         }.get(rule.name, f"the rule {rule} was met, which guarantees nothing")
     return (f"Stopped after {num_samples} of {budget} samples: {claim}.",)
 
@@ -288,7 +337,7 @@ def first_stops(
             num_clusters=num_clusters,
         )
         for rule in rules
-        if rule.needs_vote
+        if rule.has_bets
     }
     decided_Q = np.full(num_games, budget)
     settled_Q = {rule: decided_Q.copy() for rule in rules}

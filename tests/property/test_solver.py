@@ -9,10 +9,10 @@ from hypothesis import strategies as st
 
 from quorum.answers import cluster
 from quorum.models import Completion, Request, SamplingParams
+from quorum.reranking.selector import tie_order
 from quorum.reranking.solution import Solution
 from quorum.reranking.solver import ProblemSolver, SolveOptions
 from quorum.reranking.strategies import STRATEGIES, select
-from quorum.seeds import random_order
 from quorum.types import Problem
 
 Case = tuple[list[str], dict[str, float | None], str, int]
@@ -84,7 +84,7 @@ def test_scoring_less_selects_the_same_answer(case: Case) -> None:
     solution = solved(Models(texts, range(len(texts)), scores), strategy, k)
     everything = [replace(candidate, score=scores[candidate.generation]) for candidate in solution.candidates]
     labels = cluster([candidate.answer for candidate in everything])
-    order = random_order(0, PROBLEM.id)
+    order = tie_order(0, PROBLEM.text)
     expected = select(solution.strategy, everything, labels, order=order, k=k, top_n=k)
     if solution.strategy == strategy:
         assert solution.sample == (None if expected is None else expected.candidate.sample)

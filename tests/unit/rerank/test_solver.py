@@ -1,6 +1,6 @@
 """Solving with scripted models: every branch by a case made by hand."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import islice
 
@@ -8,11 +8,12 @@ import pytest
 
 from quorum.errors import InputError, QuorumError
 from quorum.models import Completion, FinishReason, Request, SamplingParams
+from quorum.reranking.selector import tie_order
 from quorum.reranking.solution import SampleDrawn, SamplesClustered, SampleScored, Solution, Solved
 from quorum.reranking.solver import ProblemSolver, SolveOptions
 from quorum.reranking.stopping.rules import StopRule
 from quorum.reranking.strategies import Cluster, select
-from quorum.seeds import random_order
+from quorum.reranking.strategy_selector import Calibration
 from quorum.types import Candidate, Problem
 
 PROBLEM = Problem(id="p", text="What is 2 + 3?")
@@ -98,18 +99,18 @@ class TestWithoutEvaluator:
         assert solution.models == {"generator": "scripted generator", "evaluator": None}
 
     def test_refuses_a_strategy_that_needs_scores(self) -> None:
-        with pytest.raises(InputError, match=r"strategy w\.rr needs an evaluator"):
+        with pytest.raises(InputError, match=r"strategy w\.rr needs scores"):
             solved([says(5)], strategy="w.rr")
 
     def test_a_sample_without_an_answer_lowers_the_confidence(self) -> None:
         assert solved([says(5), says(5), "I do not know", ""]).confidence == 1 / 2
 
     def test_breaks_ties_like_rerank(self) -> None:
-        """By the seed and the problem's id, and not always for the first sample."""
+        """By the seed and the question, and not always for the first sample."""
         candidates = [Candidate(0, "5"), Candidate(1, "6")]
         answers = []
         for seed in range(9):
-            expected = select("maj1", candidates, [0, 1], order=random_order(seed, PROBLEM.id))
+            expected = select("maj1", candidates, [0, 1], order=tie_order(seed, PROBLEM.text))
             assert expected is not None
             answers.append(solved([says(5), says(6)], seed=seed).answer)
             assert answers[-1] == expected.candidate.answer
@@ -157,7 +158,7 @@ class TestWithEvaluator:
         ("strategy", "k", "scored"),
         [
             ("first", 8, []),
-            ("maj1", 8, [5]),
+            ("maj1", 8, [6]),
             ("rr.majk", 1, [5, 6]),
             ("w.rr.majk", 2, [5, 6]),
             ("w.rr.majk", 3, [5, 6, 7, 8]),
@@ -279,31 +280,35 @@ class TestFailures:
             )
 
 
+def calibrated(num_samples: int, confidence: Callable[[float], float]) -> dict[str, Calibration]:
+    """A calibration of the default strategy, by which a confidence of 0.5 keeps a risk of 0.1."""
+    return {"w.rr.majk": Calibration(num_samples, 8, confidence, {0.1: 0.5})}
+
+
 class TestConfidence:
     def test_calibrated(self) -> None:
-        solution = solved([says(5), says(5)], {says(5): 0.5}, calibrate=lambda share: share / 2)
+        solution = solved([says(5), says(5)], {says(5): 0.5}, calibrations=calibrated(2, lambda share: share / 2))
         assert (solution.confidence, solution.confidence_kind) == (0.25, "calibrated")
 
     def test_holds_back_an_answer_below_the_minimum_confidence(self) -> None:
-        texts = [says(5), says(6)]
         scores: dict[str, float | None] = {says(5): 0.9, says(6): 0.1}
-        solution = solved(texts, scores, calibrate=lambda share: share, min_confidence=0.5)
+        solution = solved([says(5), says(6)], scores, calibrations=calibrated(2, float), max_risk=0.1)
         assert (solution.answer, solution.solution, solution.abstained) == (None, None, True)
         assert (solution.confidence, solution.sample) == (0.45, 0)
-        assert solution.reason == "the confidence 0.450 is below 0.500, the minimum for the accepted risk"
+        assert solution.reason == "the confidence 0.450 is too low for the accepted risk of 0.1"
 
     def test_gives_an_answer_at_the_minimum_confidence(self) -> None:
-        solution = solved([says(5)], {says(5): 0.5}, calibrate=lambda share: share, min_confidence=0.5)
+        solution = solved([says(5)], {says(5): 0.5}, calibrations=calibrated(1, float), max_risk=0.1)
         assert (solution.answer, solution.abstained) == ("5", False)
 
     def test_the_risk_is_unknown_without_scores(self) -> None:
-        solution = solved([says(5)], {says(5): None}, calibrate=lambda share: 1.0, min_confidence=0.5)
+        solution = solved([says(5)], {says(5): None}, calibrations=calibrated(1, lambda share: 1.0), max_risk=0.1)
         assert (solution.answer, solution.confidence_kind) == (None, "vote share")
         assert solution.reason == "the evaluator returned no scores, so the risk is unknown"
 
     def test_abstaining_needs_a_calibration(self) -> None:
-        with pytest.raises(InputError, match="needs a calibrated evaluator"):
-            solved([says(5)], {says(5): 0.5}, min_confidence=0.5)
+        with pytest.raises(InputError, match="needs a calibrated"):
+            solved([says(5)], {says(5): 0.5}, max_risk=0.1)
 
 
 class TestEvents:
@@ -387,8 +392,8 @@ def test_usage_and_json() -> None:
         "reasoning_tokens": 0,
     }
     assert fields["clusters"] == [
-        {"answer": "5", "count": 1, "score_sum": 0.5, "score_max": 0.5, "samples": [0]},
-        {"answer": "6", "count": 1, "score_sum": 0.25, "score_max": 0.25, "samples": [1]},
+        {"answer": "5", "count": 1, "score_sum": 0.5, "score_max": 0.5, "confidence": 0.25, "samples": [0]},
+        {"answer": "6", "count": 1, "score_sum": 0.25, "score_max": 0.25, "confidence": 0.125, "samples": [1]},
     ]
     assert set(fields["timings"]) == {"generate_s", "score_s", "rerank_s"}
     assert min(fields["timings"].values()) >= 0

@@ -1,0 +1,70 @@
+"""The race: count votes as samples finish, and cancel the rest once one answer leads by enough.
+
+A few samples run at a time, and a finished one is replaced at once. The lead is the total of the first answer minus
+that of the second, in votes of average weight. The lead that ends the race falls to 0 as the samples are used up, so a
+problem on which the model never agrees ends early too.
+
+There is no guarantee. Short solutions finish first, so they count for more than in a full vote.
+
+The solver and the replay both use `Race`. They differ only in where the finished samples come from.
+"""
+
+from typing import Literal
+
+DEFAULT_LEAD = 3.0
+DEFAULT_SLOTS = 8
+ROUNDING = 1e-9
+
+
+class Race:
+    """The standings of one problem's answers.
+
+    Args:
+        lead: that ends the race at its start, in votes.
+        budget: maximum number of samples.
+
+    Attributes:
+        totals: the summed weight of each cluster.
+        leader: the cluster with the largest total; None before any vote.
+    """
+
+    __slots__ = ("_budget", "_first", "_lead", "_num_finished", "_num_votes", "_second", "_sum", "leader", "totals")
+
+    def __init__(self, lead: float, *, budget: int) -> None:
+        self._lead, self._budget = lead, budget
+        self._num_finished = self._num_votes = 0
+        self._first = self._second = self._sum = 0.0
+        self.totals: dict[int, float] = {}
+        self.leader: int | None = None
+
+    def add(self, label: int | None, weight: float = 1.0) -> None:
+        """Count a finished sample, which votes for a cluster with a weight of at least 0, or has no answer."""
+        self._num_finished += 1
+        if label is None:
+            return
+        self._num_votes += 1
+        self._sum += weight
+        total = self.totals[label] = self.totals.get(label, 0.0) + weight
+        if label == self.leader:
+            self._first = total
+        elif total > self._first:
+            self.leader, self._first, self._second = label, total, self._first
+        elif total > self._second:
+            self._second = total
+
+    @property
+    def lead(self) -> float:
+        """How far the first answer is ahead of the second, in votes of average weight."""
+        return (self._first - self._second) * self._num_votes / self._sum if self._sum else 0.0
+
+    @property
+    def needed(self) -> float:
+        """The lead that ends the race now."""
+        return self._lead * (1 - self._num_finished / self._budget)
+
+    @property
+    def reason(self) -> Literal["settled", "budget"] | None:
+        """Why the race is over; None if it is not."""
+        if self._num_finished >= self._budget:
+            return "budget"
+        return "settled" if self.lead >= self.needed - ROUNDING else None
