@@ -55,9 +55,8 @@ class Sampling:
             yield from count.add([self.candidates.get(i) or Candidate(i, None) for i in samples])
             self.stopped = self._reason(count.watch)
 
-    def in_slots(self, count: "Count") -> Iterator[Event]:
+    def in_slots(self, count: "Count", slots: Slots) -> Iterator[Event]:
         """Replace each finished sample at once, and cancel the running ones when the rule is met."""
-        slots = Slots(count.watch.num_slots)
         num_samples, num_arrived = len(self._request.seeds), 0
         arriving = self._draw(range(num_samples), slots)
         try:
@@ -65,18 +64,20 @@ class Sampling:
             yield SamplesStarted(tuple(range(num_started)))
             for completion in arriving:
                 num_arrived += 1
-                if self.stopped is None:
+                if not slots.is_cancelled:
                     yield self._keep(completion)
                     yield from self._count(completion.sample, count)
                 else:
                     self.cancelled.append(completion)
-                if self.stopped is not None:
+                if self.stopped is not None or slots.is_cancelled:
                     slots.cancel()
                     if num_arrived >= slots.num_started:  # a shared engine goes on with other requests
                         break
                 elif num_started < num_samples:
                     yield SamplesStarted((num_started,))
                     num_started += 1
+            if slots.is_cancelled and self.stopped is None:
+                self.error = QuorumError("they were cancelled.")
         finally:
             slots.cancel()
             arriving.close()

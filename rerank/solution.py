@@ -38,13 +38,6 @@ class Usage:
     cancelled_tokens: int = 0
     is_estimated: bool = False
 
-    def as_dict(self) -> dict[str, Any]:
-        """The usage as JSON values. The last three fields are there only if one of them says something."""
-        found = asdict(self)
-        if not self.num_cancelled and not self.is_estimated:
-            del found["num_cancelled"], found["cancelled_tokens"], found["is_estimated"]
-        return found
-
 
 @dataclass(frozen=True, slots=True)
 class Timings:
@@ -109,7 +102,7 @@ class Solution:
             **{name: getattr(self, name) for name in names},
             "notes": list(self.notes),
             "clusters": [cluster_dict(cluster) for cluster in self.clusters],
-            "usage": self.usage.as_dict(),
+            "usage": asdict(self.usage),
             "timings": asdict(self.timings),
             "models": dict(self.models),
         }

@@ -9,13 +9,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from time import perf_counter
+from weakref import WeakSet
 
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError
 from quorum.models import Completion, Evaluator, Sampler, SamplingParams
 from quorum.models.names import members
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
-from quorum.models.slots import has_slots
+from quorum.models.slots import Slots, has_slots
 from quorum.programs.solutions import read_answer, with_values
 from quorum.reranking.choice import Choice, ChoiceOptions, choose_answer
 from quorum.reranking.sampling import Count, Sampling
@@ -86,6 +87,7 @@ class ProblemSolver:
     def __init__(self, sampler: Sampler, evaluator: Evaluator | None = None, *, options: SolveOptions) -> None:
         _check(options)
         self._sampler, self._evaluator, self._options = sampler, evaluator, options
+        self._running: WeakSet[Slots] = WeakSet()
         self.selector = make_selector(
             options, evaluator, stop=options.stop, num_samples=options.num_samples, models=members(sampler.name)
         )
@@ -124,8 +126,12 @@ class ProblemSolver:
         count = None if options.stop is None else self._count(options.stop, scorer, order)
         if count is None:
             yield from sampling.all_at_once()
+        elif self._can_cancel:
+            slots = Slots(count.watch.num_slots)
+            self._running.add(slots)
+            yield from sampling.in_slots(count, slots)
         else:
-            yield from sampling.in_slots(count) if self._can_cancel else sampling.in_rounds(count)
+            yield from sampling.in_rounds(count)
         drawn = [sampling.candidates[c.sample] for c in sampling.completions.values() if c.finish_reason != "error"]
         if not drawn:
             all_failed = f"{self._sampler.name}: all {options.num_samples} samples failed"
@@ -140,6 +146,11 @@ class ProblemSolver:
                 yield SampleScored(sample, score)
         timings = Timings(generate_s, scorer.took_s, perf_counter() - start_s - generate_s - scorer.took_s)
         yield Solved(self._solution(choice, sampling, scorer, timings))
+
+    def cancel(self) -> None:
+        """End the samples that run in slots, from any thread. `events` goes on with those that have arrived."""
+        for slots in list(self._running):
+            slots.cancel()
 
     def _count(self, rule: StopRule, scorer: ScoredOnce, order: Order) -> Count:
         watch = Watch(

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 
 from quorum.models.protocols import Completion, Request, Sampler, SamplingParams
+from quorum.models.threaded_slots import is_threaded, one_by_one
 from quorum.runs.pool import num_workers
 
 MAX_RUNS = 5  # per sample; after that, the model has to answer without the output
@@ -35,8 +36,19 @@ class CodeRunner:
     def name(self) -> str:
         return f"{self.sampler.name} with Python"
 
+    @property
+    def is_threaded(self) -> bool:
+        return is_threaded(self.sampler)
+
+    has_slots = is_threaded
+
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         """See `Sampler`. `max_tokens` limits each part of a text, from one output to the next."""
+        if self.has_slots and any(request.slots is not None for request in requests):
+            return one_by_one(requests, lambda one: next(self._sample([one], params), None))
+        return self._sample(requests, params)
+
+    def _sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         drafts = [
             _Draft(replace(request, seeds=(seed,), samples=request.samples[sample : sample + 1]), number, sample)
             for number, request in enumerate(requests)
@@ -56,6 +68,9 @@ class CodeRunner:
             with ThreadPoolExecutor(num_workers()) as threads:
                 outputs = list(threads.map(self.run, [_BLOCK.findall(draft.text) for draft in waiting]))
             drafts = [draft.answered(output) for draft, output in zip(waiting, outputs, strict=True)]
+            if all(draft.request.slots is not None and draft.request.slots.is_cancelled for draft in drafts):
+                yield from (replace(draft.completion, text="", finish_reason="cancelled") for draft in drafts)
+                return
 
 
 @dataclass(frozen=True)
@@ -93,7 +108,7 @@ class _Draft:
     def completion(self) -> Completion:
         """The finished sample. Its probabilities are unknown, because parts of the text are not the model's."""
         assert self.last is not None
-        text = "" if self.last.finish_reason == "error" else self.text
+        text = "" if self.last.finish_reason in ("error", "cancelled") else self.text
         return replace(
             self.last,
             request=self.number,

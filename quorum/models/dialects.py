@@ -21,10 +21,12 @@ from quorum.models.server_errors import NO_SUCH_ENDPOINT, UNSUPPORTED, full_mess
 TOP_LOGPROBS = 20  # vLLM's default limit
 SHORT_SEED_BITS = 31  # Gemini reads seeds of 32 bits with a sign
 OTHER_NAMES = {"max_tokens": "max_completion_tokens", "seed": "random_seed"}  # of OpenAI's newer models; of Mistral
-OPTIONAL = ("logprobs", "seed", "top_p", "min_p", "top_k", "presence_penalty", "stop", "temperature")
+STREAMING = ("stream", "stream_options")
+OPTIONAL = ("logprobs", "seed", "top_p", "min_p", "top_k", "presence_penalty", "stop", "temperature", *STREAMING)
 
 _NO_TEMPLATE = re.compile(r"chat.?template.* (not set|must provide|not define|no longer allowed)", re.IGNORECASE)
 _NEW_LIMIT = re.compile(r"use .?max_completion_tokens", re.IGNORECASE)
+_NO_STREAM = re.compile(r"verified to stream", re.IGNORECASE)  # OpenAI, for some reasoning models
 _TOP_K_FOR_ALL = re.compile(r"top_k must be -1", re.IGNORECASE)  # SGLang
 _MOST_TOP_LOGPROBS = re.compile(r"top_logprobs\D*?(?:at most|equal to|<=|maximum|between 0 and|exceed)\D*(\d+)", re.I)
 
@@ -55,11 +57,14 @@ class Dialect:
     def path(self) -> str:
         return "/chat/completions" if self.chat else "/completions"
 
-    def sampling(self, request: Request, params: SamplingParams, *, seed: int, limit: int | None) -> dict[str, Any]:
+    def sampling(
+        self, request: Request, params: SamplingParams, *, seed: int, limit: int | None, stream: bool = False
+    ) -> dict[str, Any]:
         """The body that asks for one sample.
 
         Args:
             limit: maximum number of tokens; None lets the text fill the context.
+            stream: ask for the reply in pieces, with the number of its tokens at the end.
         """
         fields: dict[str, Any] = {"temperature": params.temperature, "top_p": params.top_p}
         fields["seed"] = seed % 2**SHORT_SEED_BITS if self.short_seeds else seed
@@ -72,6 +77,8 @@ class Dialect:
             fields["top_k"] = self.top_k_for_all
         if params.stop_strings:
             fields["stop"] = list(params.stop_strings)
+        if stream and "stream" not in self.left_out:
+            fields |= {"stream": True, "stream_options": {"include_usage": True}}
         # llama.cpp returns no log-probabilities for 0, and 20 alternatives if no number is given
         return {
             **self._prompt(request),
@@ -106,6 +113,10 @@ class Dialect:
         named = {name for name in OPTIONAL if name not in self.left_out and self._is_named(name, said)}
         if "seed" in named and not self.short_seeds and not UNSUPPORTED.search(said):
             return replace(self, short_seeds=True)
+        if "stream" in named and _NO_STREAM.search(said):
+            return replace(self, left_out=self.left_out | {"stream"})
+        if "stream_options" in named:  # the message may say what it needs: stream
+            named -= {"stream"}
         if not named or not UNSUPPORTED.search(said):
             return None
         if named == {"seed"} and "seed" not in self.renamed:
@@ -153,7 +164,8 @@ def ollama_request(body: dict[str, Any]) -> tuple[str, dict[str, Any]]:
     options |= {"num_predict": -1 if limit is None else limit, **rest.pop("options", {})}
     num_top = rest.pop("top_logprobs", rest.get("logprobs"))
     wants_logprobs = bool(rest.pop("logprobs", False))
-    rest |= {"options": options, "stream": False, "truncate": False, "shift": False}
+    rest.pop("stream_options", None)
+    rest |= {"options": options, "stream": rest.get("stream", False), "truncate": False, "shift": False}
     if wants_logprobs:
         rest |= {"logprobs": True, "top_logprobs": num_top}
     thinks = (rest.pop("chat_template_kwargs", None) or {}).get("enable_thinking")
@@ -226,7 +238,7 @@ def read_reply(body: Any, *, is_thinking: bool = False) -> Reply | None:
         return None
     text, reasoning = choice.get("text"), ""
     if isinstance(message := choice.get("message"), dict):
-        text, reasoning = _content(message)
+        text, reasoning = content_of(message)
     if not isinstance(text, str) or not isinstance(reasoning, str):
         return None
     if not reasoning:
@@ -252,7 +264,7 @@ def read_reply(body: Any, *, is_thinking: bool = False) -> Reply | None:
     )
 
 
-def _content(message: Mapping[str, Any]) -> tuple[Any, Any]:
+def content_of(message: Mapping[str, Any]) -> tuple[Any, Any]:
     """The text and the reasoning of a message."""
     content, thought = message.get("content") or message.get("refusal") or "", ""
     if isinstance(content, list):  # Mistral's reasoning models send parts of several kinds

@@ -8,6 +8,7 @@ from queue import SimpleQueue
 
 from quorum.models.names import AND
 from quorum.models.protocols import Completion, Request, Sampler, SamplingParams
+from quorum.models.threaded_slots import is_threaded, one_by_one
 
 
 @dataclass(frozen=True)
@@ -26,8 +27,19 @@ class MixedSampler:
     def name(self) -> str:
         return AND.join(sampler.name for sampler in self.samplers)
 
+    @property
+    def is_threaded(self) -> bool:
+        return all(map(is_threaded, self.samplers))
+
+    has_slots = is_threaded
+
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         """See `Sampler`. Each completion's `provenance` names its model."""
+        if self.has_slots and any(request.slots is not None for request in requests):
+            yield from one_by_one(
+                requests, lambda one: next(self._share(self._number(one.samples[0]), [one], params), None)
+            )
+            return
         shares = [self._share(number, requests, params) for number in range(len(self.samplers))]
         if self.run_together:
             yield from _together(shares)

@@ -10,7 +10,7 @@ import time
 import weakref
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -40,10 +40,18 @@ from quorum.models.server_errors import (
     message,
     translated_errors,
 )
+from quorum.models.server_stream import ReplyStream, watch_connection
 from quorum.terminal import say
 
 
-def connect(url: str, *, api_key: str | None, timeout: float | openai.Timeout, max_retries: int) -> openai.OpenAI:
+def connect(
+    url: str,
+    *,
+    api_key: str | None,
+    timeout: float | openai.Timeout,
+    max_retries: int,
+    on_request: Callable[[Any], None] | None = None,
+) -> openai.OpenAI:
     """A client of a server. It reaches this machine directly, even if the environment names a proxy.
 
     Args:
@@ -51,15 +59,19 @@ def connect(url: str, *, api_key: str | None, timeout: float | openai.Timeout, m
         api_key: None uses the provider's usual variable, or else OPENAI_API_KEY.
         timeout: time limit for a reply, in seconds.
         max_retries: how often a request is repeated after a failure that may pass.
+        on_request: sees each request of the HTTP library before it is sent.
     """
     api_key = (api_key or default_key(url)).strip()  # the client would print a key that ends in a line break
     keep_secret(api_key)
+    options: dict[str, Any] = {"trust_env": False} if _is_this_machine(url) else {}
+    if on_request is not None:
+        options["event_hooks"] = {"request": [on_request]}
     return openai.OpenAI(
         base_url=url,
         api_key=api_key,
         timeout=timeout,
         max_retries=max_retries,
-        http_client=openai.DefaultHttpxClient(trust_env=False) if _is_this_machine(url) else None,
+        http_client=openai.DefaultHttpxClient(**options) if options else None,
     )
 
 
@@ -112,8 +124,10 @@ class ModelServer:
         self._lock = threading.RLock()
         self._timeout_s = timeout_s
         timeout = openai.Timeout(timeout_s, connect=min(timeout_s, CONNECT_TIMEOUT_S))
-        self._client = connect(_base_url(url), api_key=api_key, timeout=timeout, max_retries=max_retries)
+        self._connect = partial(connect, _base_url(url), api_key=api_key, timeout=timeout, max_retries=max_retries)
+        self._client = self._connect()
         weakref.finalize(self, self._client.close)
+        self._stream_client: openai.OpenAI | None = None
 
     @property
     def model(self) -> str:
@@ -152,23 +166,29 @@ class ModelServer:
     def labels_use_chat(self) -> bool:
         return self._scoring.chat
 
-    def complete(self, request: Request, params: SamplingParams, *, seed: int) -> tuple[Reply, Dialect]:
+    def complete(
+        self, request: Request, params: SamplingParams, *, seed: int, stream: ReplyStream | None = None
+    ) -> tuple[Reply, Dialect]:
         """Complete a prompt. Returns the reply, and how the server was asked.
 
+        Args:
+            stream: receives the reply in pieces, and can cancel it.
+
         Raises:
+            Cancelled: the stream was cancelled.
             RequestRejected: the server rejects this request, for example because the prompt is too long.
             QuorumError: the server does not answer, or it rejects all requests.
         """
         reasons = params.max_tokens is None and self._sampling.chat and self._does_reason(params)
         limit = params.token_limit(is_chat=self._sampling.chat, reasons=reasons)
         try:
-            return self._complete(request, params, seed=seed, limit=limit)
+            return self._complete(request, params, seed=seed, limit=limit, stream=stream)
         except RequestRejected as error:
             if not error.is_too_long or limit is None:
                 raise
             room = None if self._sampling.chat else error.room
         # As with a local model, the text ends where the context does.
-        return self._complete(request, params, seed=seed, limit=room)
+        return self._complete(request, params, seed=seed, limit=room, stream=stream)
 
     def next_tokens(self, prompt: str) -> dict[str, float]:
         """Log-probabilities of the most likely next tokens; empty if the server does not support them."""
@@ -182,13 +202,20 @@ class ModelServer:
         return reply.tokens[: reply.num_prompt_tokens] if is_echo else ()
 
     def _complete(
-        self, request: Request, params: SamplingParams, *, seed: int, limit: int | None
+        self,
+        request: Request,
+        params: SamplingParams,
+        *,
+        seed: int,
+        limit: int | None,
+        stream: ReplyStream | None = None,
     ) -> tuple[Reply, Dialect]:
         with self._translated_errors(has_system=any(role == "system" for role, _ in request.messages)):
             while True:
                 dialect = self._sampling
+                body = dialect.sampling(request, params, seed=seed, limit=limit, stream=stream is not None)
                 try:
-                    reply = self._send(dialect.path, dialect.sampling(request, params, seed=seed, limit=limit))
+                    reply = self._send(dialect.path, body, stream)
                 except openai.APIStatusError as error:
                     with self._lock:
                         if self._sampling is dialect:  # else another request has met the same error
@@ -212,8 +239,13 @@ class ModelServer:
         if dialect.left_out <= self._announced:
             return
         with self._lock:
-            fields = sorted(dialect.left_out - self._announced - {"logprobs"})
+            fields = sorted(dialect.left_out - self._announced - {"logprobs", "stream_options"})
             self._announced |= dialect.left_out
+        if "stream" in fields:
+            fields.remove("stream")
+            say(
+                f"{self.url}: {self.model} does not stream, so cancelled samples run to their end and are paid in full."
+            )
         if fields:
             effect = f", {NO_SEED}" if "seed" in fields else ". Samples are drawn without."
             say(f"{self.url}: {self.model} does not support {' and '.join(f'`{name}`' for name in fields)}{effect}")
@@ -347,7 +379,7 @@ class ModelServer:
             return "".join(tokens or ()).replace("Ċ", "\n")  # the tokenizer's sign for a line break
         return ""
 
-    def _send(self, path: str, body: dict[str, Any]) -> Reply:
+    def _send(self, path: str, body: dict[str, Any], stream: ReplyStream | None = None) -> Reply:
         """Send a request once.
 
         Raises:
@@ -358,13 +390,25 @@ class ModelServer:
         if self._is_ollama:
             path, request = ollama_request(request)
             path = self._root + path
-        found: Any = self._client.post(path, body=request, cast_to=object, options={"max_retries": 0})
+        found: Any
+        if stream is None:
+            found = self._client.post(path, body=request, cast_to=object, options={"max_retries": 0})
+        else:
+            found = stream.read(self._streaming(), path, request)
         if (failure := error_within(self.url, found)) is not None:
             raise failure
         reply = read_reply(from_ollama(found) if self._is_ollama else found, is_thinking=self._is_thinking(body))
         if reply is None:
             raise invalid_reply(self.url, "a completion", found)
         return reply
+
+    def _streaming(self) -> openai.OpenAI:
+        """The client for streams. It keeps no connections, so each stream can watch its own from the start."""
+        with self._lock:
+            if self._stream_client is None:
+                self._stream_client = self._connect(on_request=watch_connection)
+                weakref.finalize(self, self._stream_client.close)
+            return self._stream_client
 
     def _translated_errors(self, *, has_system: bool = False) -> contextlib.AbstractContextManager[None]:
         num_attempts = self._client.max_retries + 1

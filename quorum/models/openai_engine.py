@@ -8,6 +8,9 @@ import math
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import Future
+from functools import partial
+from queue import SimpleQueue
 from typing import TypeVar
 
 from quorum.errors import InputError, QuorumError, Unavailable
@@ -16,8 +19,10 @@ from quorum.models.model_server import ModelServer
 from quorum.models.protocols import Completion, Request, SamplingParams
 from quorum.models.server_errors import RequestFailed, RequestRejected
 from quorum.models.server_pool import ServerPool
+from quorum.models.server_stream import ReplyStream, TokenEstimates
+from quorum.models.threaded_slots import one_by_one
 from quorum.models.token_probs import token_probs
-from quorum.runs.threads import RequestThreads
+from quorum.runs.threads import RequestThreads, outcome_of
 
 TIMEOUT_S = 3600.0  # long reasoning takes many minutes on a busy server
 NUM_LAST_TOKENS = 16  # enough for the last line of a verdict
@@ -37,6 +42,8 @@ class OpenAIEngine:
         concurrency: open requests per server; None uses a number that keeps this kind of server busy. Use 1 if the
             server has one random state for all requests, as `transformers serve` does.
     """
+
+    has_slots = is_threaded = True
 
     def __init__(
         self,
@@ -58,6 +65,7 @@ class OpenAIEngine:
         self._concurrency = None if concurrency is None else concurrency * len(urls)
         self._all_threads: RequestThreads | None = None
         self._lock = threading.Lock()
+        self._estimates = TokenEstimates()
 
     @property
     def name(self) -> str:
@@ -77,11 +85,16 @@ class OpenAIEngine:
         If the server rejects a single request, for example because the prompt is too long, or keeps failing on it while
         it answers others, its completions have finish_reason "error".
 
+        Requests with slots are streamed. Cancelling closes the connection, and estimates the tokens from what arrived.
+
         Raises:
             InputError: the model does not exist, the API key is invalid, or the server does not support an option.
             QuorumError: the server does not answer. Replies to requests under way are yielded first, because hosted
                 models are paid for.
         """
+        if any(request.slots is not None for request in requests):
+            yield from one_by_one(requests, partial(self._streamed, params=params))
+            return
         calls = [
             (number, samples)
             for number, request in enumerate(requests)
@@ -126,12 +139,32 @@ class OpenAIEngine:
         found = self._threads.map(lambda prompt: self._label_logprobs(prompt, labels), prompts)
         return [logprobs for _, logprobs in sorted(found, key=lambda pair: pair[0])]
 
-    def _complete(self, request: Request, number: int, samples: range, params: SamplingParams) -> list[Completion]:
+    def _streamed(self, request: Request, params: SamplingParams) -> Completion:
+        """Complete a request with one seed, or return as soon as its slots are cancelled."""
+        assert request.slots is not None
+        stream = ReplyStream()
+        outcomes: SimpleQueue[Future[list[Completion]] | None] = SimpleQueue()
+        request.slots.on_cancel(lambda: outcomes.put(None))
+        request.slots.on_cancel(stream.cancel)
+        complete = partial(self._complete, number=0, samples=range(1), params=params, stream=stream)
+        self._threads.start([lambda: outcomes.put(outcome_of(complete, request))])
+        outcome = outcomes.get()
+        if outcome is None:
+            return Completion(0, 0, "", self._estimates.estimate(stream), 0, "cancelled", is_estimated=True)
+        return outcome.result()[0]
+
+    def _complete(
+        self, request: Request, number: int, samples: range, params: SamplingParams, stream: ReplyStream | None = None
+    ) -> list[Completion]:
         """Complete samples that share a call, with one completion for each."""
         try:
-            reply, dialect = self._reply(request, params, seed=request.seeds[samples[0]])
+            reply, dialect = self._reply(request, params, seed=request.seeds[samples[0]], stream=stream)
         except (RequestRejected, RequestFailed) as error:
             return [Completion(number, sample, "", 0, 0, "error", str(error)) for sample in samples]
+        num_tokens = reply.num_tokens
+        if stream is not None:
+            self._estimates.add(stream, reply)
+            num_tokens = num_tokens or self._estimates.estimate(stream)
         reason = finish_reason_of(reply)
         is_error = reason == "error"
         mean_token_prob, tail_token_prob = token_probs(
@@ -145,7 +178,7 @@ class OpenAIEngine:
                 request=number,
                 sample=sample,
                 text=reply.text,
-                num_tokens=reply.num_tokens,
+                num_tokens=num_tokens,
                 num_prompt_tokens=reply.num_prompt_tokens,
                 finish_reason=reason,
                 error=f"The server ended the text with finish_reason {reply.finish_reason!r}." if is_error else None,
@@ -156,11 +189,14 @@ class OpenAIEngine:
                 is_chat=dialect.chat,
                 provenance={name: None for name in ("temperature", "seed") if name in dialect.left_out},
                 last_tokens=last_tokens,
+                is_estimated=num_tokens != reply.num_tokens,
             )
             for sample in samples
         ]
 
-    def _reply(self, request: Request, params: SamplingParams, *, seed: int) -> tuple[Reply, Dialect]:
+    def _reply(
+        self, request: Request, params: SamplingParams, *, seed: int, stream: ReplyStream | None
+    ) -> tuple[Reply, Dialect]:
         """The reply to a request.
 
         Raises:
@@ -168,7 +204,7 @@ class OpenAIEngine:
             Unavailable: the server does not answer at all.
         """
         try:
-            return self._server.complete(request, params, seed=seed)
+            return self._server.complete(request, params, seed=seed, stream=stream)
         except RequestFailed:
             self._server.check_answers()
             raise
@@ -176,7 +212,7 @@ class OpenAIEngine:
             self._server.check_answers()
         # The server was down, and may have been all the time. So the request gets another chance.
         try:
-            return self._server.complete(request, params, seed=seed)
+            return self._server.complete(request, params, seed=seed, stream=stream)
         except Unavailable as error:
             self._server.check_answers()
             raise RequestFailed(str(error)) from error

@@ -14,6 +14,7 @@ from quorum.models.dialects import Dialect, Reply, Token
 from quorum.models.model_server import NUM_PROBE_TOKENS, SHORT_REQUEST, ModelServer
 from quorum.models.protocols import Request, SamplingParams
 from quorum.models.server_errors import Pace, RateLimited, RequestFailed, RequestRejected
+from quorum.models.server_stream import ReplyStream
 
 Result = TypeVar("Result")
 
@@ -74,14 +75,16 @@ class ServerPool:
     def labels_use_chat(self) -> bool:
         return any(server.labels_use_chat for server in self._servers)
 
-    def complete(self, request: Request, params: SamplingParams, *, seed: int) -> tuple[Reply, Dialect]:
+    def complete(
+        self, request: Request, params: SamplingParams, *, seed: int, stream: ReplyStream | None = None
+    ) -> tuple[Reply, Dialect]:
         """See `ModelServer.complete`.
 
         Raises:
             RequestFailed: all attempts failed, while the servers answered other requests.
             Unavailable: all attempts failed.
         """
-        return self._request(lambda server: server.complete(request, params, seed=seed))
+        return self._request(lambda server: server.complete(request, params, seed=seed, stream=stream))
 
     def next_tokens(self, prompt: str) -> dict[str, float]:
         """See `ModelServer.next_tokens`."""

@@ -49,9 +49,9 @@ class RequestThreads:
 
         def call(index: int, item: Item) -> None:
             if not stopped.is_set():
-                done.put((index, _outcome(function, item)))
+                done.put((index, outcome_of(function, item)))
 
-        self._start([partial(call, index, item) for index, item in enumerate(items)])
+        self.start([partial(call, index, item) for index, item in enumerate(items)])
         try:
             num_missing = len(items)
             while num_missing:
@@ -66,7 +66,8 @@ class RequestThreads:
         finally:
             stopped.set()
 
-    def _start(self, calls: Sequence[Callable[[], None]]) -> None:
+    def start(self, calls: Sequence[Callable[[], None]]) -> None:
+        """Queue calls, which must not raise, and return at once."""
         with self._lock:
             self._waiting.extend(calls)
             num_new = min(self._num_threads - self._num_running, len(calls))
@@ -95,7 +96,8 @@ def in_order(results: Iterable[tuple[int, Result]]) -> Iterator[Result]:
             num_yielded += 1
 
 
-def _outcome(function: Callable[[Item], Result], item: Item) -> "Future[Result]":
+def outcome_of(function: Callable[[Item], Result], item: Item) -> "Future[Result]":
+    """The result of a call, or its error, to hand to another thread."""
     outcome: Future[Result] = Future()
     try:
         outcome.set_result(function(item))

@@ -390,6 +390,9 @@ def test_usage_and_json() -> None:
         "completion_tokens": 6,
         "evaluator_tokens": 20,
         "reasoning_tokens": 0,
+        "num_cancelled": 0,
+        "cancelled_tokens": 0,
+        "is_estimated": False,
     }
     assert fields["clusters"] == [
         {"answer": "5", "count": 1, "score_sum": 0.5, "score_max": 0.5, "confidence": 0.25, "samples": [0]},
