@@ -1,10 +1,9 @@
 """Public sample sets on which rerankers are measured, split in halves by problem.
 
-`QUORUM_TEST_DATA` names the folder with `samples/`. The first half (even numbers in the problems' ids) chose the checks
+`public_data` says where the files come from. The first half (even numbers in the problems' ids) chose the checks
 and the starting weights; tables are measured on the second.
 """
 
-import os
 import re
 import sys
 from dataclasses import dataclass
@@ -12,7 +11,7 @@ from functools import cache
 from pathlib import Path
 
 from quorum.embedded import DEMO_SAMPLES
-from quorum.errors import InputError
+from quorum.lab.studies.public_data import data_file
 from quorum.reranking.grading import GradedProblem, grade_rows
 from quorum.samples import read_rows
 
@@ -61,12 +60,7 @@ def graded_set(name: str, scores: Path | None = None) -> tuple[GradedProblem, ..
         scores: a file with other scores of the solutions; those that it leaves out do not count.
     """
     found = SETS[name]
-    if found.file is None:
-        path = Path(str(DEMO_SAMPLES))
-    elif folder := os.environ.get("QUORUM_TEST_DATA"):
-        path = Path(folder) / "samples" / found.file
-    else:
-        raise InputError("set QUORUM_TEST_DATA to the folder that holds samples/.")
+    path = Path(str(DEMO_SAMPLES)) if found.file is None else data_file(f"samples/{found.file}")
     rows = (row for row in read_rows([path]) if row.sample >= found.first_sample)
     if scores is not None:
         known = {(row.id, row.sample): row.reward_model_score for row in read_rows([scores])}

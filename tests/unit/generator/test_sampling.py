@@ -14,9 +14,8 @@ import pytest
 
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.generator import sampling
-from quorum.generator.sample_batch import SamplingPlan
+from quorum.generator.sample_batch import SamplingPlan, sample_rows
 from quorum.generator.sampling import sample_file
-from quorum.generator.sample_batch import sample_rows
 from quorum.generator.tally import SampleTally
 from quorum.models import Completion, Request, SamplingParams
 from quorum.models.prompts import SolutionPrompt

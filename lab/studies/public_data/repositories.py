@@ -1,0 +1,91 @@
+"""Get files from repositories on GitHub, at fixed commits."""
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from quorum.errors import Unavailable
+
+Records = Iterator[dict[str, Any]]
+
+C_COT = (
+    "zhang2gongzi/C-CoT-Contrastive-Chain-of-Thought-Enhancing-LLM-Reasoning-via-Contrastive-Representation-Alignment"
+)
+COMMITS = {
+    "DT6A/GSM8K-AI-SubQ": "d21dba9e94e08be1ee13d3f294da9f1229a24d52",
+    "Enddonkey/LLM-Math-reasoning-scaling": "3f8879c171c13f9ad42ca4997f5306c004c5651f",
+    "HZQ950419/LLM-Adapters": "70f57a3178ce0d19853b23dcec331ecf5f4d0d4f",
+    "Ivann1242/PAgent": "b92280b78763d08d990fc4bb88d4e9f9ee93db5b",
+    "KbsdJames/omni-math-rule": "4793415ef37d31c9cdb4e5b82dbe172f76f8cf08",
+    "menik1126/Asynchronous-Test-Time-Scaling": "bedf81d7369af3ea811875feefc5a903e97766ab",
+    "mert-cemri/search-and-learn": "900b127c282e4bd4e1c36f3bd151a4fecaf9d314",
+    "open-thought/reasoning-gym-eval": "5f09fecc342a25d693895b7304a9dec43b47f436",
+    "openai/grade-school-math": "3101c7d5072418e28b9008a6636bde82a006892c",
+    "sandrewxu/cs336-assignment5-alignment": "3d073ed461e0953a841258b68940b9aaa9a74b5a",
+    "wan19990901/Bayesian_Adpative_Sampling": "4359e7064a77e2aea6ff87f3daf5a1162789b834",
+    "WildEval/ZeroEval": "8c1485edf12c6efb5f69135a562927c5ad484059",
+    C_COT: "c15388c91bb23a5d4addac0674d043f3bc08af0f",
+    "zhengkid/AutoTTS": "3cd98d12c7cb999afc5c21381f22ea5811ac6c05",
+}
+
+
+def cache_folder() -> Path:
+    """Where downloaded data is kept."""
+    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "quorum" / "public-data"
+
+
+def files_of(repository: str, pattern: str) -> list[Path]:
+    """The files of a repository in COMMITS that match a glob pattern, sorted. Git downloads only these.
+
+    Raises:
+        Unavailable: git or the repository cannot be reached, or no file matches.
+    """
+    commit = COMMITS[repository]
+    folder = cache_folder() / "repositories" / commit
+    is_complete = folder / ".git" / "complete"  # lists the patterns that are checked out
+    patterns = is_complete.read_text().splitlines() if is_complete.is_file() else []
+    if pattern not in patterns:
+        print(f"downloading {pattern} from {repository} at {commit[:7]}", file=sys.stderr)
+        folder.mkdir(parents=True, exist_ok=True)
+        _git(folder, "init")
+        _git(folder, "config", "remote.origin.url", f"https://github.com/{repository}")
+        _git(folder, "config", "core.autocrlf", "false")
+        _git(folder, "sparse-checkout", "set", "--no-cone", *(f"/{one}" for one in (*patterns, pattern)))
+        _git(folder, "fetch", "--depth=1", "--filter=blob:none", "origin", commit)
+        _git(folder, "checkout", "--force", commit)
+        is_complete.write_text("\n".join([*patterns, pattern]))
+    if found := sorted(folder.glob(pattern)):
+        return found
+    raise Unavailable(f"{repository} has no {pattern} at commit {commit}.")
+
+
+def records(repository: str, pattern: str) -> Records:
+    """The records of all JSON and JSON Lines files that match a pattern."""
+    for path in files_of(repository, pattern):
+        yield from read_records(path)
+
+
+def read_records(path: Path) -> list[dict[str, Any]]:
+    """The records of a JSON or JSON Lines file."""
+    if path.suffix == ".jsonl":
+        return [json.loads(line) for line in path.read_bytes().splitlines() if line]
+    found = json.loads(path.read_bytes())
+    return found if isinstance(found, list) else [found]
+
+
+def number(value: object) -> str:
+    """A reference answer without the `.0` that some sources add."""
+    return str(value).removesuffix(".0")
+
+
+def _git(folder: Path, *arguments: str) -> None:
+    environment = {**os.environ, "GIT_TERMINAL_PROMPT": "0"}
+    try:
+        subprocess.run(["git", *arguments], cwd=folder, env=environment, check=True, capture_output=True, text=True)
+    except (OSError, subprocess.CalledProcessError) as error:
+        said = getattr(error, "stderr", str(error)).strip()
+        raise Unavailable(f"git {arguments[0]} failed: {said}\nCheck that git can reach github.com.") from error
