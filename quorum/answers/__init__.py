@@ -1,7 +1,8 @@
 """Extract answers from solutions and compare them.
 
-`extract.py` finds the final answer: the last box, tag or statement (`statements.py`), or else a value in the text's
-conclusion (`conclusion.py`, `numbers.py`).
+`reading.py` reads samples: it skips their reasoning (`thinking.py`) and decides which were cut off (`endings.py`).
+`marks.py` finds the final answer: the last box or tag (`boxes.py`) or statement (`statements.py`), or else a value in
+the text's conclusion (`conclusion.py`, `numbers.py`).
 
 `equivalence.py` reads answers as their problem asks, such as the letter of a choice, and compares their canonical keys.
 An answer is cleaned (`cleaning.py`), parsed (`lexer.py`, `parser.py`) and evaluated (`numeric.py`, `exact.py`);
@@ -11,11 +12,13 @@ An answer is cleaned (`cleaning.py`), parsed (`lexer.py`, `parser.py`) and evalu
 from quorum.answers.equivalence import Grade, Grouping, as_asked, cluster, grade, group, is_correct, is_settled
 from quorum.answers.extract import extract_answer
 from quorum.answers.policy import Policy
+from quorum.answers.reading import Reading, read_sample, read_samples, settle
 
 __all__ = [
     "Grade",
     "Grouping",
     "Policy",
+    "Reading",
     "as_asked",
     "cluster",
     "extract_answer",
@@ -23,4 +26,7 @@ __all__ = [
     "group",
     "is_correct",
     "is_settled",
+    "read_sample",
+    "read_samples",
+    "settle",
 ]

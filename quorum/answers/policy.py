@@ -23,6 +23,8 @@ class Policy:
         list_order: whether the lists `1, 2` and `2, 1` are equal ("ignore") or not ("keep").
         interval_or_tuple: whether `(1, 2)` is a pair ("tuple"), an open interval ("interval"), or both ("either").
         significant_digits: round every number to this many significant digits first; None compares exactly.
+        unfinished_reasoning: whether an answer marked at the end of reasoning that never closes is no answer ("skip")
+            or counts ("read"). The second is for samplers that stop a model at its first box.
     """
 
     percent: Literal["number", "fraction", "distinct"] = "number"
@@ -30,10 +32,16 @@ class Policy:
     list_order: Literal["ignore", "keep"] = "ignore"
     interval_or_tuple: Literal["either", "interval", "tuple"] = "either"
     significant_digits: int | None = None
+    unfinished_reasoning: Literal["skip", "read"] = "skip"
 
     def as_dict(self) -> dict[str, str | int | None]:
-        """The settings as plain JSON values."""
-        return asdict(self)
+        """The settings as plain JSON values.
+
+        `unfinished_reasoning` is left out at its default, because a run resumes only if its stored settings are equal.
+        """
+        return {
+            name: value for name, value in asdict(self).items() if (name, value) != ("unfinished_reasoning", "skip")
+        }
 
 
 class ParseError(Exception):

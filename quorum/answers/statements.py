@@ -116,6 +116,7 @@ _HYPOTHETICAL = re.compile(
     r"\b(?:if|suppose|supposing|unless|whether|might|could|would|wrong|incorrect|guess(?:ed)?|think|thought|say|says|claims?)\b",
     re.IGNORECASE,
 )
+_HEDGE = re.compile(r"\b(?:[Mm]aybe|[Pp]erhaps|[Pp]ossibly|[Pp]robably|likely|recall|remember)\b[^.!?\n]*\Z")
 _NUMBERED_TITLE = re.compile(r"\s{0,4}\d{1,2}[.)]\s{1,4}[^\W\d]")
 _NO_ANSWER = re.compile(
     r"(?:correct|right|wrong|incorrect|reasonable|clear|obvious|below|above|follow|known|unknown|unclear|verified|simple"
@@ -160,12 +161,15 @@ class Statement(NamedTuple):
     Attributes:
         start, end: position of the words that announce it, or of the box.
         certain: False for words that may not be an answer ("the answer is nice") and for hypothetical statements.
+        firm: the text commits to it as its answer, so it counts even if the text is cut off later. "Maybe the answer
+            is 5" and "the roots are 1 and 4" are not firm.
     """
 
     start: int
     end: int
     answer: str
-    certain: bool
+    certain: bool = True
+    firm: bool = True
 
 
 class _Read(NamedTuple):
@@ -191,7 +195,8 @@ def find_statements(text: str, boxed: Sequence[Statement]) -> list[Statement]:
         found = _read(text, marker, floor=floor, ceiling=stops[bisect_left(stops, marker.end)])
         answer = tidy(first_form(found.answer)) if found else None
         if found and answer is not None:
-            statements.append(Statement(marker.start, marker.end, answer, found.certain))
+            firm = found.certain and _commits(text, marker, floor)
+            statements.append(Statement(marker.start, marker.end, answer, found.certain, firm))
         floor = marker.end
     return statements
 
@@ -239,7 +244,7 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
 
 def _result_in_sentence(text: str, marker: Marker, payload: str, end: int) -> str | None:
     """The result in a sentence that begins with another number: "Final answer: 6 tickets cost $72." """
-    if not _is_firm(text, marker):
+    if not _takes_sentence(text, marker):
         return None
     line = _LINE.match(payload, end)
     stop = _SENTENCE_END.search(payload, end, line.end()) if line else None
@@ -250,7 +255,14 @@ def _result_in_sentence(text: str, marker: Marker, payload: str, end: int) -> st
     return repeated_result(text, marker.start, sentence) or last_value(sentence[verb.end() :])
 
 
-def _is_firm(text: str, marker: Marker) -> bool:
+def _commits(text: str, marker: Marker, floor: int) -> bool:
+    """Whether the marker announces the answer to the problem, without "maybe"."""
+    if marker.kind == "roots" or (marker.kind == "reverse" and "answer" not in text[marker.start : marker.end]):
+        return False
+    return _HEDGE.search(text, max(floor, marker.start - 80), marker.start) is None
+
+
+def _takes_sentence(text: str, marker: Marker) -> bool:
     """Whether a whole sentence may follow the marker: after "final answer", a colon or "that"."""
     return (
         "final" in text[marker.start : marker.end].lower()

@@ -15,7 +15,6 @@ from types import ModuleType
 # For any other module, the entry of the nearest parent counts.
 NAMES = {
     "reasoning": "quorum",
-    "reasoning.answers.boxes": "quorum.answers.extract",
     "reasoning.bulk": "quorum.runs",
     "reasoning.engines": "quorum.models",
     "reasoning.engines.code_running": "quorum.models.code_runner",

@@ -7,7 +7,8 @@ end; a program that fails has none.
 import ast
 import re
 
-from quorum.answers import extract_answer
+from quorum.answers import Reading, extract_answer, read_sample
+from quorum.answers.policy import Policy
 from quorum.programs.execution import execute, number_text, trace
 from quorum.programs.machine import Stopped
 from quorum.programs.source import is_blank, parse, split
@@ -44,14 +45,36 @@ def read_answer(
         problem, last_number: for words; see `extract_answer`.
         expected: a program's answer gets this text if both are the same number; see `answer_for`.
     """
+    return read_solution(text, solutions, problem=problem, expected=expected, last_number=last_number).answer
+
+
+def read_solution(
+    text: str,
+    solutions: Solutions | None = None,
+    *,
+    problem: str | None = None,
+    expected: str | None = None,
+    finish_reason: str | None = None,
+    reasoning: str | None = None,
+    last_number: bool = True,
+    policy: Policy = Policy(),
+) -> Reading:
+    """Like `read_answer`, with what is known about how the sample ended; see `quorum.answers.read_sample`."""
     if solutions == "words" or (solutions is None and not is_program(text)):
-        return extract_answer(text, problem=problem, last_number=last_number)
+        return read_sample(
+            text,
+            problem=problem,
+            finish_reason=finish_reason,
+            reasoning=reasoning,
+            last_number=last_number,
+            policy=policy,
+        )
     execution = execute(program_in(text))
     if expected is None:
-        return execution.answer_text
+        return Reading(execution.answer_text, is_cut_off=finish_reason == "length")
     from quorum.programs.testing import answer_for  # slow to import
 
-    return answer_for(execution, expected)
+    return Reading(answer_for(execution, expected), is_cut_off=finish_reason == "length")
 
 
 def is_program(text: str) -> bool:

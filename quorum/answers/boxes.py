@@ -1,0 +1,191 @@
+"""Answers in a box or between tags: `\\boxed{5}`, `<answer>5</answer>`, `{"answer": 5}`."""
+
+import re
+from bisect import bisect_left
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import NamedTuple
+
+# JSON with an unescaped "\boxed" or "\fbox" is read with a control character in place of "\b" or "\f".
+_OPENING = re.compile(
+    r"(?:(?P<slashes>\\{1,8})(?:boxed|fbox|framebox)(?![A-Za-z])|\x08oxed|\x0cbox)[ \t]{0,8}\n?[ \t]{0,8}"
+)
+_MACRO = re.compile(r"\\(?:boxed|fbox|framebox)(?![A-Za-z])")
+_BARE = re.compile(r"(?:\\[A-Za-z]{1,20}|\{[^{}$\n]{0,200}\}|[^\s$\\{}]){1,100}")
+_BARE_VALUE = re.compile(r"[^\\]*\d|\\[A-Za-z]|[A-Za-z]\Z")
+_BRACE = re.compile(r"\\.|[{}]", re.DOTALL)
+_SUFFIX = re.compile(r"\s{0,2}\$?\s{0,2}(?:(?P<base>_\{?\d{1,2}\}?)|(?P<percent>\\?%|percent\b|pct\b))")
+_EARLY_END = re.compile(r"\$|\\\)|\\\]|\n")
+_PLACEHOLDER = re.compile(
+    r"(?:[\s.,:;?_~{}$]|\\[.,;:! ]|\\[cl]?dots\b|\\q?quad\b|\\(?:h|v)?phantom\b|…|□|⋯"
+    r"|\\text\{|\\(?:text|math)(?:rm|bf|it)\{|(?:your |the |insert |final )*answer(?: here)?|\*){0,40}",
+    re.IGNORECASE,
+)
+_JOINT = re.compile(
+    r"(?:[\s$~,;&{}]|\\[()\[\],;:! ]|\\\\|\\q?quad\b|\\(?:text|textrm|mathrm|mbox|textbf)\s?\{"
+    r"|\b(?:and|or)\b|\bfor\s(?:part\s)?\(?[a-h1-9]\)?|[A-Za-z](?:_\{?\w{1,3}\}?)?\s?="
+    r"|[A-Za-z]\([A-Za-z0-9]\)\s?=){0,60}"
+)
+_NAME = re.compile(r"(?<![A-Za-z\\])([A-Za-z](?:_\w|_\{\w{1,3}\})?(?:\([A-Za-z0-9]\))?)\s?=\s?[$\s]{0,3}\Z")
+_CONNECTIVE = re.compile(r"[,;&]|\b(?:and|or)\b")
+_LONGEST_JOINT = 120
+
+
+class Box(NamedTuple):
+    """A box, or several boxes that form one answer."""
+
+    start: int
+    end: int
+    contents: tuple[str, ...]
+
+
+def find_boxes(text: str) -> list[Box]:
+    """Find the boxed answers of a text, in order. Boxes joined by "and", "or" or a comma are returned as one.
+
+    If boxes are nested, the innermost one counts. Empty boxes and placeholders (`\\boxed{}`, `\\boxed{answer}`) repeat
+    an instruction and are skipped. So is an unfinished box at the end, because `\\boxed{12` might have become 128. But
+    `$\\boxed{12$` counts: the formula was closed, and only the brace was forgotten.
+    """
+    if "box" not in text and "\x08oxed" not in text:
+        return []
+    openings = list(_OPENING.finditer(text))
+    if not openings:
+        return []
+    closing = _matching_braces(text, {m.end() for m in openings if text.startswith("{", m.end())})
+    singles = []
+    for number, opening in enumerate(openings):
+        following = openings[number + 1].start() if number + 1 < len(openings) else len(text)
+        box = _read_box(text, opening, closing, following)
+        if box is not None:
+            singles.append(box)
+    return _join(text, singles)
+
+
+def _matching_braces(text: str, wanted: set[int]) -> dict[int, int]:
+    """The closing position of each wanted opening brace. Escaped braces belong to sets and are ignored."""
+    closing: dict[int, int] = {}
+    opened: list[int] = []
+    for match in _BRACE.finditer(text, min(wanted, default=len(text))):
+        if match[0] == "{":
+            opened.append(match.start())
+        elif match[0] == "}" and opened:
+            start = opened.pop()
+            if start in wanted:
+                closing[start] = match.start()
+    return closing
+
+
+def _read_box(text: str, opening: re.Match[str], closing: dict[int, int], following: int) -> Box | None:
+    start = opening.end()
+    if not text.startswith("{", start):
+        bare = _BARE.match(text, start, following)
+        end = bare.end() if bare else start
+        content = bare[0].rstrip(".,;:") if bare else ""
+        if not _BARE_VALUE.match(content):
+            return None  # "write it in \\boxed notation"
+    elif start in closing:
+        end = closing[start] + 1
+        if following < end:
+            return None  # contains another box, which is read separately
+        content = text[start + 1 : end - 1]
+    else:
+        stop = _EARLY_END.search(text, start, min(following, start + 400))
+        if stop is None or "\\begin" in text[start : stop.start()]:
+            return None
+        end, content = stop.start(), text[start + 1 : stop.start()]
+    if is_placeholder(content):
+        return None
+    if opening["slashes"] and len(opening["slashes"]) == 2:
+        content = content.replace("\\\\", "\\")  # the whole text is escaped twice
+    return Box(opening.start(), end, (content + _suffix(text, end),))
+
+
+def is_placeholder(content: str) -> bool:
+    """Whether a box or tag holds nothing but an instruction: `...`, `your answer here`."""
+    return _PLACEHOLDER.fullmatch(content) is not None
+
+
+def _suffix(text: str, end: int) -> str:
+    """The base or percent sign right after a box, which belongs to the answer: `\\boxed{101}_2`."""
+    suffix = _SUFFIX.match(text, end)
+    if suffix is None:
+        return ""
+    return suffix["base"] or r"\%"
+
+
+def _join(text: str, boxes: list[Box]) -> list[Box]:
+    """Merge neighbors separated only by "and", "or", a comma, or the name of the second box.
+
+    `$\\boxed{2}$ and $\\boxed{3}$` is one answer; `$\\boxed{2}$, so $x + 1 = \\boxed{3}$` is two.
+    """
+    groups: list[list[Box]] = []
+    for box in boxes:
+        if groups and _is_joint(text[groups[-1][-1].end : box.start]):
+            groups[-1].append(box)
+        else:
+            groups.append([box])
+    return [Box(g[0].start, g[-1].end, _contents(text, g)) for g in groups]
+
+
+def _contents(text: str, group: list[Box]) -> tuple[str, ...]:
+    """The content of each box in a group, with the names if all have one: `x = \\boxed{2}, y = \\boxed{5}`."""
+    contents = [box.contents[0].strip() for box in group]
+    if len(group) > 1:
+        names = [_NAME.search(text[max(0, box.start - 24) : box.start]) for box in group]
+        if all(names):
+            contents = [f"{name[1]} = {content}" for name, content in zip(names, contents, strict=True) if name]
+    return tuple(dict.fromkeys(contents))
+
+
+def _is_joint(gap: str) -> bool:
+    return (
+        len(gap) <= _LONGEST_JOINT
+        and not re.search(r"\n[ \t]*\n", gap)
+        and _CONNECTIVE.search(_MACRO.sub("", gap)) is not None
+        and _JOINT.fullmatch(gap) is not None
+    )
+
+
+_TAG = re.compile(
+    r"[<\[](?:(?P<slash>/?)(?:final[_ -]?)?ans(?:wer)?|\|(?:begin|(?P<end>end))_of_box\|)[>\]]", re.IGNORECASE
+)
+_FIELD = re.compile(  # of a JSON object, with a string, a number or a list of numbers
+    r'"(?:final[_ -]?)?answer"\s{0,4}:\s{0,4}'
+    r'(?:"(?P<string>(?:[^"\\]|\\.)*+)"|(?P<value>\[[^\[\]"]*+\]|-?\d[\d.e+-]*+))',
+    re.IGNORECASE | re.DOTALL,
+)
+_MENTION = re.compile(r"\W{0,4}(?:and|to|or|\.\.\.)?\W{0,4}")  # "between <answer> and </answer>"
+_UNFINISHED = re.compile(r"[<\[]answer[>\]](?!\s{0,2}tags?\b)[^\n<]{1,2000}\s{0,8}\Z", re.IGNORECASE)
+
+
+def find_tags(text: str, boxes: Sequence[Box]) -> list[Box]:
+    """Find the contents of `<answer>`, `[ANSWER]` and GLM's `<|begin_of_box|>`, in order, outside of boxes.
+
+    The field `answer` or `final_answer` of a JSON object counts as a tag, because APIs can ask for such objects. Tags
+    with another tag or a box inside, and placeholders (`<answer>...</answer>`), are skipped. A tag that is still open
+    at the end of the last line counts, because many samplers stop at `</answer>` and leave it out.
+    """
+    fields = list(_FIELD.finditer(text)) if 'nswer"' in text else []
+    if not fields and "<" not in text and "[" not in text:
+        return []
+    tags = list(_TAG.finditer(text))
+    found = [Box(field.start(field.lastgroup or 0), field.end(), (_unescaped(field),)) for field in fields]
+    found += [
+        Box(opening.start(), closing.end(), (text[opening.end() : closing.start()],))
+        for opening, closing in pairwise(tags)
+        if (closing["slash"] or closing["end"]) and not (opening["slash"] or opening["end"])
+    ]
+    if tags and (unfinished := _UNFINISHED.match(text, tags[-1].start())):
+        found.append(Box(tags[-1].start(), unfinished.end(), (text[tags[-1].end() : unfinished.end()],)))
+    starts = [box.start for box in boxes]
+    return [
+        tag
+        for tag in found
+        if not (is_placeholder(tag.contents[0]) or _MENTION.fullmatch(tag.contents[0]))
+        and ((index := bisect_left(starts, tag.end)) == 0 or boxes[index - 1].end <= tag.start)
+    ]
+
+
+def _unescaped(field: re.Match[str]) -> str:
+    """The value of a JSON field. Single backslashes stay, because models forget to escape those of LaTeX."""
+    return (field["value"] or field["string"] or "").replace("\\\\", "\\").replace('\\"', '"')

@@ -1,0 +1,100 @@
+"""Where a solution ends: before a new turn or an invented question, or in the middle of a sentence."""
+
+import re
+from collections.abc import Iterator
+from typing import Literal, TypeAlias
+
+Ending: TypeAlias = Literal["whole", "open", "broken"]
+
+_SPECIAL_TOKEN = re.compile(
+    r"<(?:\|(?:im_start|im_end|endoftext|end_of_text|eot_id|eom_id|end|return|user|start_header_id)\|"
+    r"|/s|eos|(?:start|end)_of_turn|\|turn|turn\||｜(?:end▁of▁sentence|User)｜)>"
+)
+_NEXT_QUESTION = re.compile(
+    r"(?:^|(?<=[.!?$\])*]\s))[ \t]{0,8}[#*>]{0,6}[ \t]{0,2}(?:(?:(?:New|Next|Another|Math)[ ])?"
+    r"(?:(?:Problem|Exercise)(?:[ ]\d{1,3})?|Question)|Q|Human|User|Instruction|Input)[*]{0,2}[ \t]?[:：]"
+    r"|^[ \t]{0,8}#{1,6}[ \t](?:New |Next |Another )?(?:Problem|Question|Instruction|Input|Exercise)[*]{0,2}[ \t]*$"
+    r"|^[ \t]{0,8}(?:题目|问题|下一题)[:：]",
+    re.MULTILINE,
+)
+# Every match of the pattern contains one of these words, and searching for them is much faster.
+_QUESTION_WORDS = ("Q", "Problem", "Exercise", "Human", "User", "Instruction", "Input", "题")
+_QUESTION_REACH = 40  # characters around such a word
+# The last words of a solution in the four-shot prompt of Minerva (arXiv:2206.14858), which models copy.
+_MINERVA_END = re.compile(r"I hope (?:it|this) is correct\b")
+_CONCLUSION = re.compile(r"\b(?:therefore|thus|hence|so|in total|altogether)\b[^\n]{0,400}\d", re.IGNORECASE)
+_CONCLUSION_REACH = 400
+_DIGIT = re.compile(r"\d")
+
+
+def end_of_solution(text: str, answered: int) -> int:
+    """Find where the solution ends and a new turn or an invented question begins.
+
+    Text is cut only after an answer, because a solution may start by repeating its problem (`Question: ...`). Once the
+    text has `answered`, every marker counts. Before that, a chat template's special token counts if there is a number
+    before it, and a written marker counts if a conclusion ("Therefore ... 5") comes shortly before it.
+
+    Args:
+        answered: where the first explicit answer ends; the length of the text if there is none.
+    """
+    digit = _DIGIT.search(text)
+    first = min(answered, digit.end()) if digit else answered
+    found = (_SPECIAL_TOKEN.search(text, first), _MINERVA_END.search(text, answered))
+    cuts = [cut.start() for cut in found if cut] + [text.find("[INST]", first)]
+    for start in sorted(_questions(text)):
+        if answered <= start or _CONCLUSION.search(text[max(0, start - _CONCLUSION_REACH) : start]):
+            cuts.append(start)
+            break
+    return min((cut for cut in cuts if cut >= 0), default=len(text))
+
+
+def _questions(text: str) -> Iterator[int]:
+    """Where labels such as `Question:` begin."""
+    for word in _QUESTION_WORDS:
+        place = text.find(word)
+        while place >= 0:
+            end = place + _QUESTION_REACH
+            if (
+                text.find(":", place, end) >= 0
+                or text.find("：", place, end) >= 0
+                or "#" in text[max(0, place - 12) : place]
+            ):
+                labels = _NEXT_QUESTION.finditer(text, max(0, place - _QUESTION_REACH), end)
+                yield from (label.start() for label in labels if label.start() <= place < label.end())
+            place = text.find(word, place + 1)
+
+
+_SENTENCE_END = re.compile(r"""(?:[.!。！∎□■✓✔✅]|\\blacksquare|\\square|```)[\s*_"'”’$)\]\\}]{0,8}\Z""")
+# No finished text ends with one of these. A single `a` may be a variable, and `in` inches.
+_DANGLING = re.compile(
+    r"(?:[,(\[{=+×÷/^\\，]|\s[-−*<>]|\\(?:[dt]?frac|times|cdot|div|sqrt|left|text|boxed|approx|[lg]eq?)"
+    r"|(?<![\w'\\-])(?:the|an|of|and|or|but|that|which|because|since|if|we|is|are|be|to|by|as|than|so|then|let|let's"
+    r"|wait|therefore|thus|hence|alternatively))\Z",
+    re.IGNORECASE,
+)
+_RESULT = re.compile(  # a value with its unit, or a closed formula
+    r"(?:(?:[=≈:\n]|\s\s|\b(?:is|are))[\s*]{0,4}-?[$€£]?\d[\d.,/]*+%?(?: ?[^\W\d_]{1,20}+){0,3}\**"
+    r"|\S\$|\\[)\]]|\S\*\*)\Z"
+)
+_PROSE = re.compile(r"(?<![\\A-Za-z])[^\W\d_]{2}")
+_OPEN_FORMULA = re.compile(r"(?<!\\)\\[(\[](?:[^\\]|\\[^()\[\]])*+\\?\Z")
+_ENDING_REACH = 300  # characters
+_MIN_BROKEN = 40  # characters; a shorter text may be nothing but an answer
+
+
+def ending(text: str) -> Ending:
+    """How a text ends: "whole", "broken" off where no author would stop, or "open" to either reading.
+
+    "She has 18 apples." and "9 * 2 = 18 apples" are whole, "She has 18 apples" is open, and "She has 18 apples and" is
+    broken.
+    """
+    if not _PROSE.search(text, 0, _ENDING_REACH):
+        return "whole"  # nothing but mathematics, which has no sentences to break off
+    tail = text[-_ENDING_REACH:].rstrip()
+    if len(tail) >= _MIN_BROKEN and _OPEN_FORMULA.search(tail):
+        return "broken"
+    if _SENTENCE_END.search(tail[-24:]):
+        return "whole"
+    if len(tail) >= _MIN_BROKEN and _DANGLING.search(tail, len(tail) - 16):
+        return "broken"
+    return "whole" if _RESULT.search(tail[-48:]) else "open"

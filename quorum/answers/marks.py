@@ -1,0 +1,122 @@
+"""Find the answer in the text of a solution: the last one that it marks, or else a guess from its conclusion."""
+
+import re
+from typing import NamedTuple
+
+from quorum.answers.boxes import find_boxes, find_tags
+from quorum.answers.cleaning import split_choice, tidy
+from quorum.answers.conclusion import last_value
+from quorum.answers.endings import end_of_solution
+from quorum.answers.notations import in_english_style
+from quorum.answers.numbers import LONGEST_ANSWER
+from quorum.answers.phrases import first_form
+from quorum.answers.statements import Statement, find_statements
+
+MAX_SOLUTION = 50_000  # characters after the reasoning; the answer is at the end, and reading more takes too long
+_LONG = 3_000  # characters; of a longer text, the end is read first
+_TAILS = (400, 3_000)
+_CONTEXT = 200  # characters before a marker that can change its meaning, as "if" does
+_CLOSING = 200  # characters that may follow the answer at the end of a finished text
+_MARK_WORDS = ("boxed", "nswer", "####", "答案")
+_MAX_MARKS = 8  # places before the end of a long text that are read
+_CONCLUSION_REACH = 6_000  # characters
+
+_DIGIT = re.compile(r"\d")
+_ANNOTATION = re.compile(r"<<[^<>\n]{0,200}(?:>>|\Z)")  # GSM8K's calculations: 2*3=<<2*3=6>>6
+_FORMATTING = re.compile(r"</?(?:b|i|u|em|strong|span|font|mark|p|div|code)(?:\s[^<>]{0,100})?>", re.IGNORECASE)
+_WORD = re.compile(r"(?<!\S)[A-Za-z']{2,30}(?=[\s.,;:!?]|\Z)")
+_MAX_TAG_WORDS = 5  # in a tag; more are a solution
+# A whole reply that is a choice (`C`, `(C)`, `C. Paris`) or a verdict
+_SHORT_REPLY = re.compile(
+    r"[*_$]{0,3}(?:\(?[A-J]\)?|(?:\([A-J]\)|[A-J][.)])(?:\s(?:[^\W\d]|['-]){1,30}){1,5}|(?i:yes|no|true|false))[.:*_$]{0,4}"
+)
+
+
+class Found(NamedTuple):
+    """What a text states.
+
+    Attributes:
+        statement: its last answer, if any.
+        solution: the text up to a new turn or question.
+        is_closing: the answer is firm, and the solution ends soon after it.
+    """
+
+    statement: Statement | None
+    solution: str
+    is_closing: bool
+
+
+def find_answer(text: str) -> Found:
+    """Find the last box, tag or statement. A vague statement is returned only if there is no other."""
+    text = text[-MAX_SOLUTION:]
+    if len(text) > _LONG and end_of_solution(text, 0) == len(text):
+        for size in _TAILS:
+            last, _, is_closing = _read(text[-size:])
+            if last and last.certain and last.start >= _CONTEXT:
+                return Found(last, text, is_closing)
+    return _read(text)
+
+
+def last_firm(text: str, *, reach: int = MAX_SOLUTION) -> Statement | None:
+    """The last answer that a text commits to, within `reach` characters of its end. See `Statement.firm`."""
+    end, floor = len(text), max(0, len(text) - reach)
+    for _ in range(_MAX_MARKS):
+        place = max(text.rfind(word, floor, end) for word in _MARK_WORDS)
+        if place < 0:
+            break
+        start = max(0, place - _CONTEXT - 100)
+        firm = [s for s in _statements(_plain(text[start : place + LONGEST_ANSWER])) if s.firm]
+        if firm:
+            return max(firm)
+        end = max(0, place - 100)
+    return None
+
+
+def guess(solution: str, *, last_number: bool) -> str | None:
+    """The answer of a text that states none: the whole reply if it is a choice, or else the concluding value."""
+    line = solution.rfind("\n", 0, -_CONCLUSION_REACH) + 1
+    reply = _plain(solution[line:] if _DIGIT.search(solution, line) else solution).strip()
+    if _SHORT_REPLY.fullmatch(reply):
+        return tidy(reply)
+    is_choice = "\n" not in reply and not reply.startswith("A:")  # which stands for "Answer:"
+    letter, rest = split_choice(reply) if is_choice else ("", reply)
+    value = last_value(rest) if last_number else None
+    return None if value is None else tidy(letter + value)
+
+
+def _read(text: str) -> Found:
+    plain = _plain(text)
+    found = _statements(plain)
+    certain = [statement for statement in found if statement.certain]
+    stop = end_of_solution(plain, min((s.end for s in certain), default=len(plain)))
+    kept = [s for s in certain if s.start < stop] or [s for s in found if s.start < stop]
+    last = max(kept, default=None)
+    is_closing = last is not None and last.firm and stop - last.end <= len(last.answer) + _CLOSING
+    return Found(last, text if stop == len(plain) else plain[:stop], is_closing)
+
+
+def _plain(text: str) -> str:
+    """The text with decimal points, and without annotations and HTML."""
+    text = in_english_style(_ANNOTATION.sub("", text) if "<<" in text else text)
+    return _FORMATTING.sub("", text) if "</" in text else text
+
+
+def _statements(text: str) -> list[Statement]:
+    boxes = find_boxes(text)
+    marked = [(box, _boxed_answer(box.contents)) for box in boxes]
+    marked += [(tag, _tagged_answer(tag.contents[0])) for tag in find_tags(text, boxes)]
+    boxed = sorted(Statement(box.start, box.end, answer) for box, answer in marked if answer is not None)
+    return boxed + find_statements(text, boxed)
+
+
+def _boxed_answer(contents: tuple[str, ...]) -> str | None:
+    tidied = [tidy(content) for content in contents]
+    return tidy(first_form(", ".join(content for content in tidied if content is not None)))
+
+
+def _tagged_answer(content: str) -> str | None:
+    """The answer in a tag. Some models write a whole solution there, which is read like any other text."""
+    if len(_WORD.findall(content)) <= _MAX_TAG_WORDS:
+        return tidy(content)
+    statement, solution, _ = find_answer(content)
+    return (statement.answer if statement else guess(solution, last_number=True)) or tidy(content)

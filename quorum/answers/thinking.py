@@ -1,0 +1,98 @@
+"""Separate a model's reasoning from the solution that follows it."""
+
+import re
+from typing import Literal
+
+MARKER_REACH = 40  # characters at the end of a prompt that are searched for a marker
+
+# Reasoning runs to 200,000 characters. A pattern is fast on those only if it begins with one fixed character, so the
+# markers in angle brackets have a pattern, and the others are searched as plain text.
+_OPENS = re.compile(
+    r"<(?:(?i:think|thinking|thought|seed:think)>|\|begin_of_thought\|>|\|channel\|>analysis(?:<\|message\|>)?"
+    r"|\|channel>thought|\|START_THINKING\|>)"
+)
+_CLOSES = re.compile(
+    r"<(?:/(?i:think|thinking|thought|seed:think)>|\|end_of_thought\|>|\|channel\|>final(?:<\|message\|>)?"
+    r"|channel\|>|\|END_THINKING\|>)"
+)
+_PLAIN_OPENS = ("[THINK]", "◁think▷")
+_PLAIN_CLOSES = ("[/THINK]", "◁/think▷", "assistantfinal")
+# The channels of gpt-oss, decoded without special tokens: "analysisWe add them.assistantfinalIt is 5."
+_BARE_CHANNEL = re.compile(r"\s{0,4}(?:assistant)?analysis(?=[A-Z])")
+_LEADING_ROLE = re.compile(
+    r"\s{0,8}(?:<\|(?!begin_of_box)[a-z_]{1,20}\|>|<s>|<bos>|(?:assistant|Assistant)\b:?|\s){1,12}"
+)
+_ROLE_START = re.compile(r"\s*(?:<|[aA]ssistant)")
+_TAIL = 4_000  # characters; most solutions after reasoning are shorter
+
+
+def solution_span(text: str) -> tuple[int, int]:
+    """Where the solution is: after the last closed block of reasoning, and before one that never closes."""
+    start = _last_close(text, max(0, len(text) - _TAIL)) or (_last_close(text, 0) if len(text) > _TAIL else 0)
+    if start == 0 and _BARE_CHANNEL.match(text):
+        return 0, 0
+    opened = _OPENS.search(text, start)
+    end = opened.start() if opened else len(text)
+    for marker in _PLAIN_OPENS:
+        if (place := text.find(marker, start, end)) >= 0:
+            end = place
+    return start, end
+
+
+def _last_close(text: str, floor: int) -> int:
+    """The end of the last marker that closes reasoning; 0 if there is none after `floor`."""
+    end = max((close.end() for close in _CLOSES.finditer(text, floor)), default=0)
+    for marker in _PLAIN_CLOSES:
+        if (place := text.rfind(marker, max(floor, end))) >= 0:
+            end = place + len(marker)
+    return end
+
+
+def without_role(solution: str) -> str:
+    """Remove the special tokens and the word "assistant" that a chat template puts before a reply."""
+    role = _LEADING_ROLE.match(solution) if _ROLE_START.match(solution) else None
+    return solution[role.end() :] if role else solution
+
+
+def without_thinking(text: str) -> str:
+    """Remove the model's reasoning; see `split_thinking`."""
+    start, end = solution_span(text)
+    return without_role(text[start:end])
+
+
+def split_thinking(text: str, *, is_open: bool = False) -> tuple[str | None, str]:
+    """Split a text into the model's reasoning, without its markers, and the solution.
+
+    The solution is the text after the last closed block and before one that never closes. `<think>5</think> 6` becomes
+    `5` and ` 6`, and `<think> so it is 5` has no solution. The reasoning is None if the text has no such block.
+
+    Args:
+        is_open: whether the prompt opened the block, as some chat templates do. Then text that never closes it is all
+            reasoning. A text that closes it, such as `... so 5.</think>6`, needs no such hint.
+    """
+    start, end = solution_span(text)
+    if is_open and start == 0:
+        return text.strip(), ""
+    hidden = text[:start] + text[end:]
+    return _without_markers(hidden) if hidden else None, without_role(text[start:end])
+
+
+def _without_markers(reasoning: str) -> str:
+    if bare := _BARE_CHANNEL.match(reasoning):
+        reasoning = reasoning[bare.end() :]
+    for marker in _PLAIN_OPENS + _PLAIN_CLOSES:
+        reasoning = reasoning.replace(marker, "")
+    return _CLOSES.sub("", _OPENS.sub("", reasoning)).strip()
+
+
+def opens_thinking(template: str) -> bool:
+    """Whether a text, such as a chat template, contains the start of a reasoning block."""
+    return _OPENS.search(template) is not None or any(marker in template for marker in _PLAIN_OPENS)
+
+
+def final_marker(prompt: str) -> Literal["opens", "closes"] | None:
+    """Whether a prompt ends with the start or the end of a reasoning block; None if it ends with neither."""
+    tail = prompt[-MARKER_REACH:].rstrip()
+    if tail.endswith(_PLAIN_OPENS) or any(match.end() == len(tail) for match in _OPENS.finditer(tail)):
+        return "opens"
+    return "closes" if tail and _last_close(tail, 0) == len(tail) else None
