@@ -4,6 +4,7 @@ import argparse
 import itertools
 import sys
 from collections.abc import Iterable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ from quorum.terminal import inert
 
 if TYPE_CHECKING:
     from quorum.problems import ProblemRow
+    from quorum.problems.named import Recipe
     from quorum.problems.programs import Conversion
     from quorum.samples import ReadCounts
 
@@ -34,8 +36,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "name",
         metavar="NAME",
-        help="arith (generated word problems), everyday (generated short questions), gsm8k, math, svamp, asdiv, "
-        "prm800k, gsm-python, mathqa-python, mathqa-python-unfiltered, humaneval, mbpp, apps, or a file of problems",
+        help="arith (generated word problems), everyday (generated short questions), gsm8k, math, math500, svamp, "
+        "asdiv, prm800k, gsm-python, mathqa-python, mathqa-python-unfiltered, humaneval, mbpp, apps, or a file of "
+        "problems",
     )
     parser.add_argument("-i", "--input", type=Path, nargs="+", metavar="FILE", help="files of the set; - is stdin")
     parser.add_argument("-o", "--output", type=Path, metavar="FILE", help=f"{OUTPUT_HELP} (default: stdout)")
@@ -96,6 +99,20 @@ def run(args: argparse.Namespace) -> int:
     for message in counts.messages:
         print(inert(f"  skipped {message}"), file=sys.stderr)
     return 0
+
+
+def with_problem_sets(recipe: "Recipe") -> "Recipe":
+    """The recipe with files in place of its named sets, which may be generated ones such as `arith:train[:1000]`."""
+    from quorum.problems.named import with_problem_files
+
+    def generated(name: str, style: str, split: str, start: int, limit: int) -> "Iterator[ProblemRow]":
+        unused = dict.fromkeys(("input", "fields", "hub", "part"))
+        asked = argparse.Namespace(name=name, style=style, split=split, start=start, limit=limit, seed=0, **unused)
+        return _generated(asked)
+
+    styles = {"": "terse", "-fine": "fine"}
+    sets = {name + end: partial(generated, name, style) for name in (ARITH, EVERYDAY) for end, style in styles.items()}
+    return with_problem_files(recipe, generated=sets)
 
 
 def _kept(rows: "Iterable[ProblemRow]", excluded: list[Path], left_out: list[str]) -> "Iterator[ProblemRow]":

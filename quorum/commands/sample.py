@@ -162,7 +162,7 @@ def _sampler(args: argparse.Namespace) -> "Sampler":
 
     if not uses_workers(args):
         return load_generator(args.generator, device=args.device, precision=args.precision, chat=args.chat)
-    from quorum.loading.serving import WorkerGenerator
+    from quorum.loading.workers import WorkerGenerator
 
     name = engine_name(args.generator, "generator")
     return WorkerGenerator(name, args.generator, args.device, args.precision, args.chat)

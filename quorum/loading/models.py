@@ -1,10 +1,10 @@
 """Turn the names of models into engines.
 
-A name is `embedded`, a model folder, a model on the Hugging Face hub, `vllm:` followed by a folder or hub name, or
-`URL#MODEL` for a server, with or without `openai:` before it. An evaluator can also be `verdicts:`, `programs:` or
-`compare:` followed by any of these, `last:`, `min:` or `prod:` followed by a process reward model, or the file of a
-reranker. A generator can also be several of them, joined by ` + `. Each function imports only what its kind of model
-needs, so a server is used without PyTorch.
+A name is `embedded`, a model folder, a model on the Hugging Face hub, `vllm:MODEL` with any `,option=value` after it,
+or `URL#MODEL` for a server, with or without `openai:` before it. An evaluator can also be `verdicts:`, `programs:` or
+`compare:` followed by any of these, `last:`, `min:`, `mean:` or `prod:` followed by a process reward model, or the file
+of a reranker. A generator can also be several of them, joined by ` + `. Each function imports only what its kind of
+model needs, so a server is used without PyTorch.
 """
 
 import difflib
@@ -32,6 +32,8 @@ from quorum.models.model_folder import (
 from quorum.models.names import AND, ASKING, members
 from quorum.models.options import Precision
 from quorum.models.protocols import AnswerEvaluator
+from quorum.models.vllm_names import VLLM as VLLM
+from quorum.models.vllm_names import split_vllm
 from quorum.samples.rows import STEP_SCORES, StepScore
 
 if TYPE_CHECKING:
@@ -39,7 +41,8 @@ if TYPE_CHECKING:
 
 EMBEDDED = "embedded"
 REAL_MODEL = "Qwen/Qwen2.5-1.5B-Instruct"  # runs on a laptop
-REMOTE, VLLM = ("openai:", "http://", "https://"), "vllm:"
+REMOTE = ("openai:", "http://", "https://")
+MAX_COPIED = 1_000_000_000  # parameters
 DEFAULT_STEP_SCORE: StepScore = "last"
 _HOST_AND_PORT = re.compile(r"[\w.-]+:\d+\b")
 EMBEDDED_MODELS = Path(str(files("quorum.embedded")))  # a folder for each kind of model
@@ -62,10 +65,8 @@ def load_generator(
     """
     check_option("--precision", precision, name)
     if len(names := members(*with_own_keys(name))) > 1:
-        precisions = (precision if _runs_here(one) else None for one in names)
         samplers = (
-            load_generator(one, device=device, precision=its_own, chat=chat)
-            for one, its_own in zip(names, precisions, strict=True)
+            load_generator(one, device=device, precision=precision_for(one, precision), chat=chat) for one in names
         )
         return MixedSampler(tuple(samplers), run_together=is_remote(name))
     if name.startswith(REMOTE):
@@ -78,7 +79,7 @@ def load_generator(
     if name.startswith(VLLM):
         from quorum.models.vllm_engine import VllmEngine
 
-        return VllmEngine.from_pretrained(path, chat=chat)
+        return VllmEngine.from_pretrained(path, chat=chat, **split_vllm(name)[1])
     from quorum.models.loading import load_model
     from quorum.models.transformers_engine import TransformersEngine
 
@@ -98,7 +99,7 @@ def load_evaluator(
     Args:
         name: see the top of this file.
         device: see `load_generator`.
-        precision: of weights and computation; fp32 by default.
+        precision: of weights and computation; by default bf16 on a GPU, and fp32 on a CPU.
         calibrated: return calibrated probabilities if the model's card has a calibration.
         generator: the engine that samples the solutions. A probe of the same model shares it, and then costs nothing.
 
@@ -121,7 +122,7 @@ def load_evaluator(
             Path(path), device=device, precision=precision, calibrated=calibrated, generator=generator
         )
     if name != EMBEDDED and not name.startswith(VLLM):
-        return _loaded(path, device=device, precision=precision or "fp32", calibrated=calibrated, step_score=step_score)
+        return _loaded(path, device=device, precision=precision, calibrated=calibrated, step_score=step_score)
     if step_score is not None:
         raise no_steps(step_score, name)
     if name == EMBEDDED:
@@ -142,7 +143,7 @@ def load_evaluator(
     from quorum.evaluator.reply_evaluator import LabelEvaluator
     from quorum.models.vllm_engine import VllmEngine
 
-    return LabelEvaluator(VllmEngine.from_pretrained(path), prompt=prompt, calibrate=calibrate)
+    return LabelEvaluator(VllmEngine.from_pretrained(path, **split_vllm(name)[1]), prompt=prompt, calibrate=calibrate)
 
 
 def _reranker(path: str) -> Evaluator:
@@ -152,12 +153,14 @@ def _reranker(path: str) -> Evaluator:
 
 
 def _loaded(
-    path: str, *, device: str | None, precision: Precision, calibrated: bool, step_score: StepScore | None
+    path: str, *, device: str | None, precision: Precision | None, calibrated: bool, step_score: StepScore | None
 ) -> Evaluator:
     """The evaluator that runs a reward model or a language model in this process."""
     from quorum.evaluator.reward_models import RewardModel, is_reward_model
     from quorum.evaluator.scoring import Scorer
+    from quorum.models.loading import evaluator_precision
 
+    precision = precision or evaluator_precision(device)
     kind = RewardModel if is_reward_model(path) else Scorer
     evaluator = kind.from_pretrained(
         path, device=device, precision=precision, calibrated=calibrated, step_score=step_score or DEFAULT_STEP_SCORE
@@ -266,9 +269,38 @@ def check_option(option: str, value: str | None, *names: str | None) -> None:
         raise InputError(f"{option} {value} has no effect on {' and '.join(map(recorded_name, models))}. Remove it.")
 
 
-def precision_of(name: str, asked: Precision | None) -> Precision | None:
+def precision_for(name: str, precision: Precision | None) -> Precision | None:
+    """The precision if the model takes one, else None. For an option that applies to several models."""
+    return precision if _runs_here(name) and asked_model(name) != EMBEDDED else None
+
+
+def precision_of(name: str, asked: Precision | None, *, device: str | None = None) -> Precision | None:
     """The precision that an evaluator computes in; None if its weights, a server or vLLM choose it."""
-    return asked or ("fp32" if _runs_here(name) and not asks_generator(name) else None)
+    if asked is not None or not _runs_here(name) or asks_generator(name):
+        return asked
+    if asked_model(name) == EMBEDDED:
+        return "fp32"
+    from quorum.models.loading import evaluator_precision
+
+    return evaluator_precision(device)
+
+
+def scoring_precision(name: str, asked: Precision | None, *, device: str | None, output: Path) -> Precision | None:
+    """Like `precision_of`, but a file that was begun in another default precision is finished in it."""
+    precision = precision_of(name, asked, device=device)
+    if asked is not None or precision != "bf16":
+        return precision
+    from quorum.runs.shards import recorded_settings
+
+    return "fp32" if recorded_settings(output).get("precision") == "fp32" else precision
+
+
+def fits_twice(name: str) -> bool:
+    """Whether an evaluator is so small that a second copy of it, in fp32, can be loaded for a comparison."""
+    from quorum.models.loading import num_parameters
+
+    card = model_card(name, "evaluator")
+    return num_parameters((card and card.probed_model) or _path(asked_model(name), "evaluator")) <= MAX_COPIED
 
 
 def _runs_here(name: str) -> bool:
@@ -315,7 +347,7 @@ def model_folder(name: str, kind: Kind) -> Path | None:
         return None
     if name == EMBEDDED and not has_embedded(kind):
         raise InputError(f"this installation has no embedded {kind}. Name a model with --{kind}.")
-    folder = local_folder(str(EMBEDDED_MODELS / kind) if name == EMBEDDED else name.removeprefix(VLLM), kind)
+    folder = local_folder(str(EMBEDDED_MODELS / kind) if name == EMBEDDED else split_vllm(name)[0], kind)
     if folder is not None:
         check_kind(folder, kind)
     elif difflib.get_close_matches(name, [EMBEDDED], cutoff=0.8):
@@ -367,7 +399,7 @@ def engine_name(name: str, kind: Kind) -> str:
 
 def _path(name: str, kind: Kind) -> str:
     """The folder or hub name that a library loads the model from."""
-    return str(model_folder(name, kind) or name.removeprefix(VLLM))
+    return str(model_folder(name, kind) or split_vllm(name)[0])
 
 
 def _remote(name: str, *, chat: bool | None = None) -> "OpenAIEngine":

@@ -21,8 +21,12 @@ import torch
 from huggingface_hub import constants
 from torch import Tensor, nn
 from transformers import (
+    MODEL_FOR_CAUSAL_LM_MAPPING,
+    MODEL_FOR_IMAGE_TEXT_TO_TEXT_MAPPING,
     AutoConfig,
+    AutoModel,
     AutoModelForCausalLM,
+    AutoModelForImageTextToText,
     AutoTokenizer,
     PreTrainedTokenizerBase,
     PreTrainedTokenizerFast,
@@ -31,6 +35,7 @@ from transformers.utils import logging
 
 from quorum.errors import InputError
 from quorum.models.model_folder import Kind, ModelCard, check_hub_model, check_kind, local_folder, read_card
+from quorum.models.options import Precision
 from quorum.terminal import said_if_slow
 
 SMALL = 50_000_000  # parameters; several threads make such a model at most slightly faster
@@ -315,8 +320,8 @@ def load_model(
     Args:
         name: a folder, or a name on the hub such as `Qwen/Qwen2.5-0.5B`.
         device: a torch device; None uses the first GPU, or the CPU if there is none.
-        dtype: fp32, bf16, fp16 or auto. `auto` keeps the stored type on a GPU. On a CPU it uses fp32, or bf16 if the
-            weights are stored in bf16 and the CPU has instructions for it.
+        dtype: fp32, bf16, fp16 or auto. On a GPU, `auto` is bf16, or fp16 for weights that are stored so. On a CPU it
+            is fp32, or bf16 if the weights are stored in bf16 and the CPU has instructions for it.
         kind: the intended use. A model trained for the other use is rejected.
         factory: the class of transformers that loads the model.
 
@@ -331,15 +336,18 @@ def load_model(
     if folder is not None and kind is not None:
         check_kind(folder, kind)
     logging.disable_progress_bar()  # type: ignore[no-untyped-call]  # reading weights takes a moment
-    writes_text = factory is AutoModelForCausalLM
+    writes_text, config = factory is AutoModelForCausalLM, read_config(name)
     if writes_text:
         check_writes(name)
+        factory = language_model_class(config)
+    if dtype == "auto" and torch_device.type == "cuda":
+        dtype = "fp16" if config.dtype == torch.float16 else "bf16"
     tokenizer = load_tokenizer(name, needs_end=writes_text)
     model = read_weights(factory, name, dtype=DTYPES.get(dtype, "auto"))
     if dtype == "auto" and torch_device.type == "cpu" and not (model.dtype == torch.bfloat16 and cpu_has_bf16()):
         model = model.float()
     if getattr(model, "hf_device_map", None) is None:  # some quantised models are placed already, and cannot move
-        model = model.to(torch_device)
+        model = _placed(model, torch_device, name)
     model = model.eval()
     pack_large_layers(model)
     revision = getattr(model.config, "_commit_hash", None) if folder is None else None
@@ -350,6 +358,37 @@ def load_model(
         name=f"{name}@{revision[:12]}" if revision else name,
         device=torch_device,
     )
+
+
+def language_model_class(config: Any) -> Any:
+    """The class that loads a language model. Some, such as Mistral 3, only exist together with a vision encoder."""
+    is_wrapped = (
+        type(config) not in MODEL_FOR_CAUSAL_LM_MAPPING and type(config) in MODEL_FOR_IMAGE_TEXT_TO_TEXT_MAPPING
+    )
+    return AutoModelForImageTextToText if is_wrapped else AutoModelForCausalLM
+
+
+def num_parameters(name: str) -> int:
+    """The number of parameters of a model, without its head, from its configuration alone."""
+    with torch.device("meta"):
+        return int(AutoModel.from_config(read_config(name)).num_parameters())  # type: ignore[no-untyped-call]
+
+
+def evaluator_precision(device: str | None) -> Precision:
+    """The default precision of an evaluator: bf16 on a GPU, where a 7B model would take 28 GiB in fp32; else fp32."""
+    on_gpu = torch.cuda.is_available() if device is None else device.startswith("cuda")
+    return "bf16" if on_gpu else "fp32"
+
+
+def _placed(model: Any, device: torch.device, name: str) -> Any:
+    try:
+        return model.to(device)
+    except torch.cuda.OutOfMemoryError as error:
+        size = sum(weight.numel() * weight.element_size() for weight in model.parameters()) / 2**30
+        raise InputError(
+            f"{name}: its weights, {size:.1f} GiB, do not fit into the free memory of {device}. Use --precision bf16 "
+            "or another --device. If vLLM runs there too, leave room with vllm:MODEL,gpu_memory_utilization=0.4."
+        ) from error
 
 
 def full_name(name: str) -> str:

@@ -2,6 +2,10 @@
 
 The settings of a stage are those of its recipe. Files in the recipe become inputs, which are identified by content,
 not by name.
+
+The process of the pipeline holds no model on a GPU. A training gets new processes, one per GPU, and so does each stage
+that samples or scores, so no stage inherits memory that another one did not free. Only a stage that needs one process
+on a CPU, without DeepSpeed, runs in place, which saves the seconds that a new process needs for its imports.
 """
 
 import contextlib
@@ -9,7 +13,9 @@ import itertools
 import os
 import shutil
 from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -17,7 +23,7 @@ from pydantic import BaseModel, Field, NonNegativeInt, PositiveFloat, PositiveIn
 
 import quorum.evaluator.train
 import quorum.generator.ssft.train
-from quorum.config import check_recipe, write_recipe
+from quorum.config import check_recipe, load_recipe, write_recipe
 from quorum.errors import InputError
 from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.evaluator.scored_files import rows_to_score, score_file
@@ -25,24 +31,38 @@ from quorum.generator.sample_batch import SamplingPlan
 from quorum.generator.sampling import sample_file
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.loading.generation import solution_prompt_of, with_stop
-from quorum.loading.models import load_evaluator, load_generator, model_card
+from quorum.loading.models import engine_name, is_remote, load_evaluator, load_generator, model_card
+from quorum.loading.workers import WorkerEvaluator, WorkerGenerator, needs_device, preferring_vllm
 from quorum.models import SamplingParams
 from quorum.models.model_folder import MODEL_FILES, content_digest
+from quorum.models.names import members
 from quorum.models.options import PromptOptions
 from quorum.models.prompts import SolutionPrompt
+from quorum.models.vllm_names import VLLM, split_vllm
 from quorum.pipelines.stages import INPUT, Settings, Stage, input_settings, stage_settings
 from quorum.problems import ProblemRow, read_examples, read_problems
 from quorum.problems.examples import examples_file
 from quorum.problems.templates import PROMPTS
+from quorum.runs.batches import here, in_threads
+from quorum.runs.gpus import num_processes, visible_gpus
+from quorum.runs.pool import Pool
+from quorum.runs.ranks import PRELOAD, is_first, num_launched, run_on_ranks
 from quorum.samples import read_rows
 from quorum.samples.by_problem import StoredRows
 from quorum.samples.write import atomic_folder
 from quorum.terminal import Progress
-from quorum.training.processes import this_process
 
 OptionsT = TypeVar("OptionsT", bound=PromptOptions)
 Sources = Mapping[str, Path | Stage]
 """Inputs by their place in a recipe, such as `model.from` or `data.0.path`."""
+VllmOptions = dict[str, Any] | bool | None
+VLLM_HELP = (
+    "options of vLLM, such as {max_model_len: 8192}, or false for transformers; by default vLLM if it is installed and "
+    "there is a GPU"
+)
+# Settings of `run` that depend on the device if they are unset, with the values that name a stage's folder then
+BY_DEVICE = {"precision": "fp32", "save_precision": "fp32", "gradient_checkpointing": False}
+MEMORY_SETTINGS = ("batch.micro_tokens", "run.gradient_checkpointing")
 
 
 class SamplesSection(PromptOptions):
@@ -59,6 +79,7 @@ class SamplesSection(PromptOptions):
     examples: Path | None = Field(
         default=None, description="solved problems to put before each problem; trained models remember their own"
     )
+    vllm: VllmOptions = Field(default=None, description=VLLM_HELP)
 
 
 def training_stage(name: str, recipe: SsftRecipe | EvaluatorRecipe, sources: Sources) -> Stage:
@@ -68,19 +89,34 @@ def training_stage(name: str, recipe: SsftRecipe | EvaluatorRecipe, sources: Sou
         recipe: may have anything in the places that `sources` fills.
     """
     settings, inputs = _split_inputs(recipe, sources)
+    unset = [name for name in BY_DEVICE if getattr(recipe.run, name) is None]
+    settings["run"] |= {name: BY_DEVICE[name] for name in unset}
+    return Stage(
+        name=name,
+        settings=settings,
+        inputs=inputs,
+        work=partial(_train, type(recipe), unset),
+        output="model",
+        uses_all_processes=True,
+        neutral=MEMORY_SETTINGS,
+    )
 
-    def work(settings: Settings, folder: Path) -> None:
-        checked = check_recipe(type(recipe), settings, folder.name)
-        if (
-            this_process().is_first and (folder / "recipe.yaml").exists()
-        ):  # the run resumes, perhaps with files that have new names
-            write_recipe(checked, folder / "recipe.yaml")
-        if isinstance(checked, SsftRecipe):
-            quorum.generator.ssft.train.train(checked, folder)
-        else:
-            quorum.evaluator.train.train(checked, folder)
 
-    return Stage(name=name, settings=settings, inputs=inputs, work=work, output="model", uses_all_processes=True)
+def _train(kind: type[SsftRecipe | EvaluatorRecipe], unset: Sequence[str], settings: Settings, folder: Path) -> None:
+    recipe = check_recipe(kind, {**settings, "run": {**settings["run"], **dict.fromkeys(unset)}}, folder.name)
+    if is_first() and (path := folder / "recipe.yaml").exists():  # the run resumes, perhaps with renamed files
+        begun = load_recipe(kind, path).run
+        run = recipe.run.model_copy(update={name: getattr(begun, name) for name in unset})
+        write_recipe(recipe.model_copy(update={"run": run}), path)
+    trainer: Any = quorum.generator.ssft.train if isinstance(recipe, SsftRecipe) else quorum.evaluator.train
+    if _runs_in_place() and recipe.run.deepspeed is None:
+        trainer.train(recipe, folder)
+    else:
+        run_on_ranks(partial(trainer.train, recipe, folder), num_ranks=num_processes())
+
+
+def _runs_in_place() -> bool:
+    return num_processes() == num_launched() == 1 and not visible_gpus()
 
 
 def check_processes(recipes: Mapping[str, SsftRecipe | EvaluatorRecipe | None]) -> None:
@@ -93,7 +129,7 @@ def check_processes(recipes: Mapping[str, SsftRecipe | EvaluatorRecipe | None]) 
         InputError: there are several processes, but no DeepSpeed configuration for one of the trainings.
     """
     missing = [name for name, recipe in recipes.items() if recipe is not None and recipe.run.deepspeed is None]
-    if missing and (number := this_process().num_ranks) > 1:
+    if missing and (number := max(num_launched(), num_processes())) > 1:
         options = " ".join(f"--set {name}.run.deepspeed.zero_optimization.stage=2" for name in missing)
         raise InputError(f"training with {number} processes needs a DeepSpeed configuration. Add {options}")
 
@@ -130,7 +166,8 @@ def samples_stage(
     settings, inputs = _split_inputs(with_prompt_text(section), sources)
     place, more = model_input(model)
     settings |= {"greedy": greedy, "model": place}
-    return Stage(name=name, settings=settings, inputs={**inputs, **more}, work=_draw_samples, output="samples.jsonl")
+    work = partial(_draw_samples, vllm=settings.pop("vllm", None))  # the engine does not count as a change
+    return Stage(name=name, settings=settings, inputs={**inputs, **more}, work=work, output="samples.jsonl")
 
 
 def with_prompt_text(options: OptionsT) -> OptionsT:
@@ -168,6 +205,7 @@ def sample_problems(
     *,
     options: PromptOptions | None = None,
     unit: str = "samples",
+    vllm: VllmOptions = None,
 ) -> None:
     """Sample every problem into a file, with a progress bar. Interrupted runs resume.
 
@@ -175,6 +213,7 @@ def sample_problems(
         model: any name that `load_generator` accepts.
         options: the prompt for models that Quorum has not trained; others remember theirs.
         unit: what the progress bar counts.
+        vllm: see `preferring_vllm`.
     """
     card = model_card(model, "generator")
     if options is None or card is not None:
@@ -183,18 +222,39 @@ def sample_problems(
     prompt = prompt.with_examples(plan.prompt.examples)
     params = with_stop(plan.params, model, prompt, options) if card is None else plan.params
     plan = replace(plan, prompt=prompt, params=params)
-    with Progress(len(problems) * plan.rows_per_problem, unit, doing="sampling") as progress:
-        sample_file(
-            load_generator(model, chat=options.chat),
-            problems,
-            output,
-            plan=plan,
-            on_resume=progress.resume,
-            on_completion=lambda completion: progress.add(1, tokens=completion.num_tokens),
-        )
+    in_vllm = preferring_vllm(model, vllm) if _is_plain_model(model) else None
+    progress = Progress(len(problems) * plan.rows_per_problem, unit, doing="sampling")
+    with _workers(in_vllm or model) as pool, progress:
+        sample = partial(sample_file, problems=problems, output=output, plan=plan, on_resume=progress.resume)
+        if pool is None:
+            sample(
+                load_generator(model, chat=options.chat),
+                backend=in_threads if is_remote(model) else here,
+                on_completion=lambda completion: progress.add(1, tokens=completion.num_tokens),
+            )
+        else:
+            sample(
+                WorkerGenerator(engine_name(model, "generator"), model, None, None, options.chat, in_vllm),
+                backend=pool.each,
+                on_batch=lambda rows: progress.add(len(rows), tokens=sum(r.num_generated_tokens or 0 for r in rows)),
+            )
 
 
-def _draw_samples(settings: Settings, folder: Path) -> None:
+def _is_plain_model(model: str) -> bool:
+    """Whether a name is a model folder or a model on the hub, without a choice of engine."""
+    return needs_device(model) and not model.startswith(VLLM) and len(members(model)) == 1
+
+
+def _workers(model: str) -> AbstractContextManager[Pool | None]:
+    """The processes that run a model, each on its own GPUs; None if it runs in place or on a server."""
+    if not needs_device(model) or (_runs_in_place() and not model.startswith(VLLM)):
+        return contextlib.nullcontext()
+    number, options = num_processes(), split_vllm(model)[1]
+    gpus_per_worker = options.get("tensor_parallel_size", 1) * options.get("pipeline_parallel_size", 1)
+    return Pool(max(1, number // gpus_per_worker), gpus=visible_gpus()[:number], preload=PRELOAD)
+
+
+def _draw_samples(settings: Settings, folder: Path, *, vllm: VllmOptions) -> None:
     fields = {name: value for name, value in settings.items() if name in SamplesSection.model_fields}
     section = check_recipe(SamplesSection, fields, folder.name)
     problems = list(itertools.islice(read_problems([section.problems]), section.limit))
@@ -206,21 +266,26 @@ def _draw_samples(settings: Settings, folder: Path) -> None:
         greedy=settings["greedy"],
         keep_fields=(),
     )
-    sample_problems(settings["model"], problems, folder / "samples.jsonl", plan, options=section)
+    sample_problems(settings["model"], problems, folder / "samples.jsonl", plan, options=section, vllm=vllm)
 
 
 def _score_samples(settings: Settings, folder: Path) -> None:
-    output = folder / "scores.jsonl"
+    model, calibrated, output = settings["model"], "calibration" in settings, folder / "scores.jsonl"
+    card = model_card(model, "evaluator")
+    gives_verdicts = card is not None and card.score is None and card.label_audit is not None
+    in_vllm = preferring_vllm(model, None) if gives_verdicts else None
     found = rows_to_score(read_rows([Path(settings["samples"])]), output=output)
-    with StoredRows(found, output=output) as rows, Progress(len(rows), "rows", doing="scoring") as progress:
-        score_file(
-            load_evaluator(settings["model"], calibrated="calibration" in settings),
-            rows,
-            output,
-            settings={},
-            on_resume=progress.resume,
-            on_rows=progress.add,
-        )
+    with (
+        StoredRows(found, output=output) as rows,
+        _workers(in_vllm or model) as pool,
+        Progress(len(rows), "rows", doing="scoring") as progress,
+    ):
+        score = partial(score_file, rows=rows, output=output, settings={}, on_resume=progress.resume)
+        if pool is None:
+            score(load_evaluator(model, calibrated=calibrated), on_rows=progress.add)
+        else:
+            evaluator = WorkerEvaluator(engine_name(model, "evaluator"), model, None, None, calibrated, in_vllm)
+            score(evaluator, backend=pool.each, on_batch=lambda scored: progress.add(len(scored)))
 
 
 def _split_inputs(recipe: BaseModel, sources: Sources) -> tuple[Settings, dict[str, Path | Stage]]:

@@ -4,15 +4,16 @@ Each stage has a folder named after a hash of its settings and inputs. If they a
 otherwise the stage runs in a new folder, and so do the stages that depend on its result. Old folders stay, so returning
 to old settings costs nothing.
 
-Under torchrun, every process goes through the same stages. Training uses all of them; for everything else, the others
-wait for the first process. All of them need to see the same disk.
+Stages that use a model start processes of their own; see `quorum.pipelines.model_stages`. Under torchrun, every process
+goes through the same stages. All of them take part in a training; for everything else, the others wait for the first
+process. All of them need to see the same disk.
 """
 
 import ctypes
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -21,9 +22,9 @@ from pydantic import BaseModel
 from quorum.config import write_recipe
 from quorum.errors import InputError
 from quorum.models.model_folder import content_digest
+from quorum.runs.ranks import is_first, wait_for_all
 from quorum.runs.resuming import damaged, differences, json_hash, locked, read_record, write_record
 from quorum.samples.write import remove_folder, remove_unfinished
-from quorum.training.processes import Process, this_process
 
 RECORD = "stage.json"  # written last: a stage without it is not finished
 INPUT = "input:"  # a setting `input:NAME` is replaced by the path of the input NAME
@@ -45,6 +46,8 @@ class Stage:
             resumes when called again after a crash.
         output: name of the resulting file or folder.
         uses_all_processes: whether every process of the run does the work together, or only the first one.
+        neutral: dotted names of settings that do not change the result, such as those that only save memory. A stage
+            that differs only in these is reused or resumed.
     """
 
     name: str
@@ -53,6 +56,7 @@ class Stage:
     work: Callable[[Settings, Path], object]
     output: str
     uses_all_processes: bool = False
+    neutral: Collection[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,29 +125,29 @@ def run_stages(
     Raises:
         InputError: an input is missing, or another process uses the folder. Errors of the stages are not caught.
     """
-    done, process = dict(before or {}), this_process()
+    done = dict(before or {})
     with _locked(folder):
-        if process.is_first:
+        if is_first():
             remove_unfinished(folder)
             for path in folder.iterdir() if overwrite else ():
                 if path.is_dir():
                     remove_folder(path)
         for number, stage in enumerate(stages, 1):
-            process.wait_for_all()  # until the results of the previous stage are on disk
+            wait_for_all()  # until the results of the previous stage are on disk
             paths, digests = {}, {}
             for name, source in stage.inputs.items():
                 if isinstance(source, Stage):
                     paths[name], digests[name] = done[source.name].output, done[source.name].digest
                 else:
                     paths[name], digests[name] = source, content_digest(source)
-            place = folder / f"{stage.name}-{stage_hash(stage, digests)}"
+            place = _place(stage, digests, folder)
             found = _read(stage, place)
-            if process.is_first:
+            if is_first():
                 status = "reused" if found is not None else f"running, {_reason(stage, digests, place)}"
                 say(f"[{number}/{len(stages)}] {stage.name}: {status}")
-            process.wait_for_all()  # until every process knows whether the stage has to run
-            done[stage.name] = found or _run(stage, paths, digests, place, process)
-        process.wait_for_all()
+            wait_for_all()  # until every process knows whether the stage has to run
+            done[stage.name] = found or _run(stage, paths, digests, place)
+        wait_for_all()
     return done
 
 
@@ -152,23 +156,53 @@ def stage_hash(stage: Stage, digests: Mapping[str, str]) -> str:
     return json_hash([stage.name, stage.settings, dict(digests)])[:_HASH_DIGITS]
 
 
-def _run(
-    stage: Stage, paths: Mapping[str, Path], digests: dict[str, str], place: Path, process: Process
-) -> StageResult:
+def _place(stage: Stage, digests: Mapping[str, str], folder: Path) -> Path:
+    """The stage's folder: that of its hash, or an existing one that differs only in neutral settings."""
+    own = folder / f"{stage.name}-{stage_hash(stage, digests)}"
+    for other in [] if own.exists() or not stage.neutral else _folders(stage, folder):
+        settings = read_record(_first_settings(other)) or (read_record(other / RECORD) or {}).get("settings", {})
+        is_alike = not differences(_without(settings, stage.neutral), _without(stage.settings, stage.neutral))
+        if is_alike and other.name.endswith(stage_hash(replace(stage, settings=settings), digests)):
+            return other
+    return own
+
+
+def _first_settings(place: Path) -> Path:
+    """The file with the settings that gave a stage's folder its name."""
+    return place.with_name(f".{place.name}.json")
+
+
+def _folders(stage: Stage, folder: Path) -> list[Path]:
+    """The folders of a stage with any settings and inputs."""
+    return sorted(folder.glob(f"{stage.name}-{'?' * _HASH_DIGITS}"))
+
+
+def _without(settings: Settings, names: Collection[str], place: str = "") -> Settings:
+    """The settings without those that have these dotted names."""
+    return {
+        key: _without(value, names, f"{place}{key}.") if isinstance(value, dict) else value
+        for key, value in settings.items()
+        if f"{place}{key}" not in names
+    }
+
+
+def _run(stage: Stage, paths: Mapping[str, Path], digests: dict[str, str], place: Path) -> StageResult:
     start = time.monotonic()
     place.mkdir(parents=True, exist_ok=True)
-    if process.is_first or stage.uses_all_processes:
+    if is_first() and stage.neutral and place.name.endswith(stage_hash(stage, digests)):
+        write_record(_first_settings(place), stage.settings)
+    if is_first() or stage.uses_all_processes:
         stage.work(_with_paths(stage.settings, paths), place)
         _return_memory()
-    if not process.is_first:
-        process.wait_for_all()
+    if not is_first():
+        wait_for_all()
         result = _read(stage, place)
         assert result is not None, f"{place}: the first process has written this folder on another disk"
         return result
     took_s = round(time.monotonic() - start, 1)
     result = StageResult(place / stage.output, content_digest(place / stage.output), took_s, stage.settings, digests)
     write_record(place / RECORD, {"name": stage.name, **{k: v for k, v in asdict(result).items() if k != "output"}})
-    process.wait_for_all()
+    wait_for_all()
     return result
 
 
@@ -197,7 +231,7 @@ def _reason(stage: Stage, digests: Mapping[str, str], place: Path) -> str:
         return "its result is missing"
     if place.exists():
         return "resuming"
-    earlier = [_read(stage, path) for path in place.parent.glob(f"{stage.name}-{'?' * _HASH_DIGITS}")]
+    earlier = [_read(stage, path) for path in _folders(stage, place.parent)]
     changes = [
         differences(result.settings, stage.settings)
         + [f"input {name}" for name, digest in digests.items() if result.inputs.get(name) != digest]
@@ -223,7 +257,7 @@ def _with_paths(value: Any, paths: Mapping[str, Path]) -> Any:
 
 def _locked(folder: Path) -> AbstractContextManager[None]:
     """Keep other runs out of a folder. Of several processes of one run, the first does it."""
-    return locked(folder) if this_process().is_first else nullcontext()
+    return locked(folder) if is_first() else nullcontext()
 
 
 def start_pipeline(recipe: BaseModel, folder: Path) -> Path:
@@ -236,7 +270,7 @@ def start_pipeline(recipe: BaseModel, folder: Path) -> Path:
     if (folder / "recipe.yaml").exists() and not stages.exists():
         raise InputError(f"{folder} contains another kind of run. Choose an empty folder.")
     with _locked(stages):  # keeps the recipe of a run that is using the folder
-        if this_process().is_first:
+        if is_first():
             write_recipe(recipe, folder / "recipe.yaml")
     return stages
 

@@ -17,6 +17,7 @@ from quorum.problems.sets import (
     GSM8K,
     HUMANEVAL,
     MATH,
+    MATH500,
     MBPP,
     SVAMP,
     ProblemFields,
@@ -31,7 +32,7 @@ from quorum.samples.parse import Raw, field_error, parse_object, shown
 from quorum.samples.rows import ReadCounts
 from quorum.samples.sources import STDIN, data_files, kind_of, raw_records
 
-SETS = {problem_set.name: problem_set for problem_set in (GSM8K, MATH, SVAMP, ASDIV, HUMANEVAL, MBPP, APPS)}
+SETS = {problem_set.name: problem_set for problem_set in (GSM8K, MATH, MATH500, SVAMP, ASDIV, HUMANEVAL, MBPP, APPS)}
 
 
 def detect(record: ProblemRecord) -> ProblemSet:

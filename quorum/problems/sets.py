@@ -222,6 +222,13 @@ MATH = ProblemSet(
         "algebra counting_and_probability geometry intermediate_algebra number_theory prealgebra precalculus".split()
     ),
 )
+MATH500 = ProblemSet(
+    "math500",
+    matches=lambda record: False,  # its records have the usual names
+    fields=_any,
+    hub="HuggingFaceH4/MATH-500",
+    main_split="test",
+)
 SVAMP = ProblemSet(
     "svamp",
     matches=lambda record: record.keys() >= {"Body", "Question", "Answer"},

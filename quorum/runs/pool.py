@@ -1,32 +1,27 @@
 """A pool of processes that replaces workers that die."""
 
 import contextlib
-import multiprocessing
 import os
-import pickle
-import signal
-import sys
-import threading
 import time
-import traceback
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 from multiprocessing import connection
 from multiprocessing.connection import Connection
-from multiprocessing.context import SpawnProcess
+from multiprocessing.process import BaseProcess
 from types import TracebackType
 from typing import Any, Generic, Self, TypeVar
 
-from quorum.errors import InputError, QuorumError
+from quorum.errors import QuorumError
+from quorum.runs.children import THREADS, start_child
+from quorum.runs.gpus import VISIBLE, gpus_of_worker
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")
 
 PENDING_PER_WORKER = 4  # enough to keep a worker busy, few enough to bound the memory of a long stream
 MOST_DEATHS = 3  # workers that one item may kill before the pool gives up on it
-THREADS = "OMP_NUM_THREADS"
 
 _Numbered = tuple[int, Item]
 
@@ -40,8 +35,9 @@ def num_workers() -> int:
 class _Worker:
     """A process, the pipe to it, and the item it is working on. It sends None once it has started."""
 
-    process: SpawnProcess
+    process: BaseProcess
     pipe: Connection
+    slot: int  # a replacement gets the slot, and with it the GPUs
     item: tuple[int, Any] | None = None
     has_started: bool = False
 
@@ -66,13 +62,17 @@ class _Worker:
 class Pool:
     """Worker processes, started when they are first needed.
 
-    Processes are spawned, not forked, because a fork copies locks held by the caller's threads. Each worker computes
-    with one thread unless OMP_NUM_THREADS is set, so that results do not depend on the number of workers. Workers end
-    with this process, however it ends.
+    Each worker computes with one thread unless OMP_NUM_THREADS is set, so that results do not depend on the number of
+    workers. Workers end with this process, however it ends.
+
+    Args:
+        gpus: to divide among the workers, each of which sees only its own; see `gpus_of_worker`.
+        preload: see `start_child`.
     """
 
-    def __init__(self, workers: int) -> None:
+    def __init__(self, workers: int, *, gpus: Sequence[str] = (), preload: Sequence[str] | None = None) -> None:
         self._num_workers = workers
+        self._gpus, self._preload = gpus, preload
         self._workers: list[_Worker] = []
         self.takes_part = False  # whether this process is one of the workers
         self.most_waiting = PENDING_PER_WORKER * workers
@@ -139,12 +139,11 @@ class Pool:
                 return worker
         if len(self._workers) >= self._num_workers - self.takes_part:
             return None
-        context = multiprocessing.get_context("spawn")
-        pipe, worker_pipe = context.Pipe()
-        process = context.Process(target=_serve, args=(worker_pipe,))
-        process.start()
-        worker_pipe.close()
-        self._workers.append(_Worker(process, pipe))
+        slot = min(set(range(self._num_workers)) - {worker.slot for worker in self._workers})
+        environment = {THREADS: os.environ.get(THREADS, "1")}
+        if self._gpus:
+            environment[VISIBLE] = ",".join(gpus_of_worker(slot, self._num_workers, self._gpus))
+        self._workers.append(_Worker(*start_child(environment, preload=self._preload), slot))
         return None if self.takes_part else self._workers[-1]
 
     def busy_workers(self) -> list[_Worker]:
@@ -247,44 +246,3 @@ class _Run(Generic[Item, Result]):
         if not is_result:
             raise value
         yield item, (value,)
-
-
-def _serve(pipe: Connection) -> None:
-    """The main function of a worker: process items from the pipe until it closes.
-
-    Ctrl-C reaches the whole process group, so workers ignore it. The parent handles it and then kills them.
-    """
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    os.environ.setdefault(THREADS, "1")
-    threading.Thread(target=_end_with_parent, daemon=True).start()
-    pipe.send(None)
-    while True:
-        try:
-            function, item = pipe.recv()
-        except EOFError:
-            return
-        try:
-            answer: tuple[bool, Any] = True, function(item)
-        except Exception as error:
-            answer = False, portable(error)
-        pipe.send(answer)
-
-
-def portable(error: Exception) -> Exception:
-    """The error, or an equivalent one if it cannot be pickled. Unexpected errors get their traceback as a note."""
-    if not isinstance(error, QuorumError | OSError):
-        error.add_note("".join(traceback.format_exception(error)))
-    try:
-        pickle.loads(pickle.dumps(error))
-    except Exception:
-        return (InputError if isinstance(error, InputError) else QuorumError)(str(error))
-    return error
-
-
-def _end_with_parent() -> None:
-    """Exit as soon as the parent process has ended."""
-    parent = multiprocessing.parent_process()
-    assert parent is not None
-    connection.wait([parent.sentinel])
-    sys.stderr.flush()
-    os._exit(1)

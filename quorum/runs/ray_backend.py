@@ -9,7 +9,8 @@ import numpy as np
 import ray
 import ray.data
 
-from quorum.runs.pool import MOST_DEATHS, portable
+from quorum.runs.children import portable
+from quorum.runs.pool import MOST_DEATHS
 
 Item = TypeVar("Item")
 

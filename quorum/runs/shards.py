@@ -26,6 +26,7 @@ from quorum.samples.rows import Row
 from quorum.samples.sources import STDIN, kind_of
 from quorum.samples.write import atomic_file, is_stream, naming, remove_folder, remove_unfinished
 
+SHARDS, SETTINGS = ".part", ".settings"  # after the name of an output
 MANIFEST = "manifest.json"
 _NAME_DIGITS = 20
 _REMEDY = "Use the old settings, another -o, or --overwrite to start again."
@@ -100,7 +101,14 @@ class Journal:
 def unfinished_settings(output: Path) -> dict[str, Any]:
     """The settings of the interrupted run that was writing a file; empty if there is none."""
     output = output.resolve()
-    return read_record(output.with_name(output.name + ".part") / MANIFEST) or {}
+    return read_record(output.with_name(output.name + SHARDS) / MANIFEST) or {}
+
+
+def recorded_settings(output: Path) -> dict[str, Any]:
+    """The settings that a finished or unfinished `ShardedFile` was made with; none if there is no such file."""
+    output = output.resolve()
+    unfinished = read_record(output.with_name(output.name + SHARDS) / MANIFEST)
+    return unfinished or (output.exists() and read_record(output.with_name(output.name + SETTINGS))) or {}
 
 
 class ShardedFile:
@@ -139,9 +147,9 @@ class ShardedFile:
         self._defaults = defaults or {}
         self._overwrite = overwrite
         self._keeps_settings = keeps_settings
-        self._folder = output.with_name(output.name + ".part")
+        self._folder = output.with_name(output.name + SHARDS)
         self._old_folder = output.with_name(output.name + ".part.old")
-        self._settings_file = output.with_name(output.name + ".settings")
+        self._settings_file = output.with_name(output.name + SETTINGS)
         self.shards = Shards(self._folder, json_hash(settings))
 
     def __enter__(self) -> Self:

@@ -8,10 +8,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import torch
 
 from quorum.cli import main
-from quorum.training.processes import Process
 from tests.forks import Kill, quorum
 
 RECIPE = """
@@ -175,7 +173,6 @@ def test_refuses_to_train_on_test_problems(
 def test_several_processes_need_deepspeed(
     folder: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    process = Process(rank=0, num_ranks=2, device=torch.device("cpu"))
-    monkeypatch.setattr("quorum.pipelines.model_stages.this_process", lambda: process)
+    monkeypatch.setenv("LOCAL_WORLD_SIZE", "2")
     assert main(COMMAND) == 2
     assert f"Add --set {' --set '.join(DEEPSPEED)}" in capsys.readouterr().err

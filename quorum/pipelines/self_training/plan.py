@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -147,7 +148,7 @@ def _written(recipe: SelfTrainingRecipe, number: int, sampler: Model, samples: S
         name=f"round-{number}-questions",
         settings=settings,
         inputs=inputs,
-        work=work.write_problems,
+        work=partial(work.write_problems, vllm=recipe.sampling.vllm),
         output=work.WRITTEN,
     )
     return _draw(recipe, f"round-{number}-written", sampler, number=number, wave=work.WRITTEN_WAVE, problems=problems)
@@ -181,7 +182,7 @@ def _draw(
     model, inputs = model_input(sampler)
     inputs["problems"] = problems or recipe.problems
     settings: dict[str, Any] = {
-        "sampling": json_settings(with_prompt_text(recipe.sampling), exclude={"examples"}),
+        "sampling": json_settings(with_prompt_text(recipe.sampling), exclude={"examples", "vllm"}),
         "num_samples": num_samples,
         "round": (number - 1) // recipe.sample_every + 1,  # counts only rounds that draw samples
         "wave": wave,
@@ -196,7 +197,8 @@ def _draw(
     if recipe.sampling.examples is not None and is_untrained:
         inputs["examples"] = examples_file(recipe.sampling.examples)
         settings["examples"] = f"{INPUT}examples"
-    drawn = Stage(name=name, settings=settings, inputs=inputs, work=work.draw, output=work.SAMPLES)
+    draw = partial(work.draw, vllm=recipe.sampling.vllm)
+    drawn = Stage(name=name, settings=settings, inputs=inputs, work=draw, output=work.SAMPLES)
     earlier = rows if wave > 0 else None
     return _graded(recipe, drawn, problems or recipe.problems, earlier=earlier, first_sample=first_sample)
 

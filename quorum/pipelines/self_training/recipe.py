@@ -13,7 +13,7 @@ from quorum.config import Section
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.models import SamplingParams
 from quorum.models.options import PromptOptions
-from quorum.pipelines.model_stages import SamplesSection
+from quorum.pipelines.model_stages import VLLM_HELP, SamplesSection, VllmOptions
 
 Method = Literal[
     "rest-em",
@@ -117,6 +117,7 @@ class RoundSamplesSection(PromptOptions):
     problems_per_call: PositiveInt | None = Field(
         default=None, description="problems per batch, which a crash may lose; default: 32, or enough for 512 samples"
     )
+    vllm: VllmOptions = Field(default=None, description=VLLM_HELP)
 
     @model_validator(mode="after")
     def _check(self) -> Self:

@@ -292,7 +292,7 @@ def _distinct(rows: Sequence[Row], keep: KeepSection) -> list[Row]:
         return list(rows)
     first: dict[str, Row] = {}
     for row in rows:
-        text = row.generation
+        text = f"{getattr(row, 'reasoning', None) or ''}\n{row.generation}".lstrip("\n")
         first.setdefault(calculations(text) if keep.distinct == "calculations" else " ".join(text.split()), row)
     return list(first.values())
 

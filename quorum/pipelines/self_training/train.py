@@ -11,7 +11,7 @@ from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
 from quorum.models.options import PromptOptions
 from quorum.models.prompts import uses_chat
-from quorum.pipelines.model_stages import check_processes
+from quorum.pipelines.model_stages import check_processes, place_model
 from quorum.pipelines.self_training.analysis import (
     analyse,
     best_round,
@@ -25,16 +25,18 @@ from quorum.pipelines.self_training.plan import base_round, next_round, transfer
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
 from quorum.pipelines.stages import Stage, run_stages, stages_for, start_pipeline
 from quorum.problems import HeldOut, check_apart, read_examples, read_problems
-from quorum.samples.write import atomic_file
+from quorum.problems.named import with_problem_files
+from quorum.runs.ranks import is_first
+from quorum.samples.write import atomic_file, remove_folder
 from quorum.terminal import say
-from quorum.training.processes import this_process
 
 
 def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) -> Path:
     """Run all stages that are not finished yet.
 
     Args:
-        folder: gets `stages/`, the recipe, `analysis.md` and `analysis.json`.
+        folder: gets `stages/`, the recipe, `analysis.md`, `analysis.json`, and the resulting model in `model/` if it
+            was trained here.
         overwrite: delete all finished stages first.
 
     Returns:
@@ -46,7 +48,7 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
         QuorumError: no sample is worth learning from, or the disk cannot be written.
     """
     check_processes({"supervised": recipe.supervised, "training": recipe.training})
-    process = this_process()
+    recipe = with_problem_files(recipe)
     card = None if recipe.model is None else model_card(recipe.model, "generator")
     _check_prompt(recipe, card)
     recipe = _with_keys(with_chat(recipe, card))
@@ -67,7 +69,8 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
     accuracies = [validation_accuracy(rounds[0], done, seed=recipe.seed)]
     while len(rounds) <= recipe.rounds and not should_stop(accuracies, recipe.patience):
         rounds.append(next_round(recipe, rounds))
-        process.say(f"round {len(rounds) - 1} of {recipe.rounds}")
+        if is_first():
+            say(f"round {len(rounds) - 1} of {recipe.rounds}")
         done = run_stages(rounds[-1].stages, stages, say=say, before=done)
         accuracies.append(validation_accuracy(rounds[-1], done, seed=recipe.seed))
 
@@ -76,14 +79,18 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
     if recipe.transfer is not None:
         transfer = {number: transfer_stage(recipe, rounds[number]) for number in (0, compared)}
         done = run_stages(stages_for(transfer.values(), known=done), stages, say=say, before=done)
-    if process.is_first:
+    model = rounds[chosen].model
+    if is_first():
+        if isinstance(model, Stage):
+            place_model(done[model.name].output, folder / "model")
+        elif (folder / "model").exists():  # from a run with other settings
+            remove_folder(folder / "model")
         analysis = analyse(recipe, rounds, done, chosen=chosen, compared=compared, transfer=transfer, folder=folder)
         text = json.dumps(analysis, ensure_ascii=False, indent=1, allow_nan=False) + "\n"
         for name, content in (("analysis.md", to_markdown(analysis)), ("analysis.json", text)):
             with atomic_file(folder / name) as file:
                 file.write(content.encode())
         say(conclusion(analysis))
-    model = rounds[chosen].model
     return done[model.name].output if isinstance(model, Stage) else Path(model)
 
 

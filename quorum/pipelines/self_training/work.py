@@ -8,7 +8,7 @@ from typing import Any
 from quorum.config import check_recipe
 from quorum.generator.sample_batch import SamplingPlan
 from quorum.models.prompts import SolutionPrompt
-from quorum.pipelines.model_stages import sample_problems
+from quorum.pipelines.model_stages import VllmOptions, sample_problems
 from quorum.pipelines.self_training.recipe import (
     BackTranslationSection,
     Grading,
@@ -42,7 +42,7 @@ WRITTEN = "problems.jsonl"
 HINT_WAVE, WRITTEN_WAVE, QUESTION_WAVE = -1, -2, -3
 
 
-def draw(settings: Settings, folder: Path) -> None:
+def draw(settings: Settings, folder: Path, *, vllm: VllmOptions = None) -> None:
     """Sample a round's problems; in later waves only unfinished ones, and with a hint only unsolved ones."""
     sampling = check_recipe(RoundSamplesSection, settings["sampling"], folder.name)
     problems = problems_of_round(_problems(settings), settings["round"], settings["problems_per_round"])
@@ -64,10 +64,10 @@ def draw(settings: Settings, folder: Path) -> None:
         keep_fields=(),
         problems_per_call=sampling.problems_per_call,
     )
-    sample_problems(settings["model"], problems, folder / SAMPLES, plan, options=sampling)
+    sample_problems(settings["model"], problems, folder / SAMPLES, plan, options=sampling, vllm=vllm)
 
 
-def write_problems(settings: Settings, folder: Path) -> None:
+def write_problems(settings: Settings, folder: Path, *, vllm: VllmOptions = None) -> None:
     """Write new problems by back-translation."""
     section = check_recipe(BackTranslationSection, settings["back_translation"], folder.name)
     seed = wave_seed(settings["seed"], round_number=settings["round"], wave=QUESTION_WAVE)
@@ -80,7 +80,7 @@ def write_problems(settings: Settings, folder: Path) -> None:
             keep_fields=(),
             problems_per_call=settings["problems_per_call"],
         )
-        sample_problems(section.writer, solutions, folder / SAMPLES, plan, unit="questions")
+        sample_problems(section.writer, solutions, folder / SAMPLES, plan, unit="questions", vllm=vllm)
     known = [HeldOut.read(Path(path)) for path in settings["known"]]
     problems = new_problems(_rows(str(folder / SAMPLES)) if solutions else [], known)
     with atomic_file(folder / WRITTEN) as file:

@@ -1,6 +1,7 @@
 """Stages: what runs, what is reused, and resuming after a crash."""
 
 import fcntl
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -196,3 +197,19 @@ def test_a_killed_run_resumes(tmp_path: Path) -> None:
         "[2/2] second: running, resuming",
     ]
     assert sorted(path.read_text() for path in tmp_path.rglob("whole")) == ["x" * 3, "x" * 9]
+
+
+def test_neutral_settings_resume_and_reuse_a_stage(work: Work, tmp_path: Path) -> None:
+    (tmp_path / "source").write_text("source\n")
+
+    def said(size: int, batch: int) -> str:
+        stage = work.stage("first", tmp_path / "source", size=size, unseen={"batch": batch})
+        return run([replace(stage, neutral=["unseen.batch"])], tmp_path)[1][0]
+
+    work.fails_at = "first"
+    with pytest.raises(RuntimeError):
+        said(1, 64)
+    work.fails_at = None
+    assert said(1, 8).endswith("resuming")
+    assert said(1, 4).endswith("reused")
+    assert "changed size: 1, now 2" in said(2, 8)

@@ -1,0 +1,108 @@
+"""Worker processes that each load a model, spread over the GPUs."""
+
+import importlib.util
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cache, partial
+from typing import Any, TypeVar
+
+from quorum.errors import QuorumError
+from quorum.loading.models import EMBEDDED, asked_model, is_remote, is_reranker, load_evaluator, load_generator
+from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
+from quorum.models.options import Precision
+from quorum.models.vllm_names import vllm_name
+from quorum.runs.gpus import visible_gpus
+from quorum.runs.pool import Pool
+
+Engine = TypeVar("Engine")
+
+
+@dataclass(frozen=True, slots=True)
+class WorkerGenerator:
+    """A generator that each worker loads, and keeps.
+
+    Attributes:
+        name: see `quorum.loading.models.engine_name`.
+        model, device, precision, chat: see `load_generator`.
+        in_vllm: the model's name for vLLM, which is tried first; see `preferring_vllm`.
+    """
+
+    name: str
+    model: str
+    device: str | None
+    precision: Precision | None
+    chat: bool | None
+    in_vllm: str | None = None
+
+    def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
+        return _generator(self).sample(requests, params)
+
+
+@dataclass(frozen=True, slots=True)
+class WorkerEvaluator:
+    """An evaluator that each worker loads, and keeps.
+
+    Attributes:
+        name, in_vllm: see `WorkerGenerator`.
+        model, device, precision, calibrated: see `load_evaluator`.
+    """
+
+    name: str
+    model: str
+    device: str | None
+    precision: Precision | None
+    calibrated: bool
+    in_vllm: str | None = None
+
+    @property
+    def num_tokens(self) -> int:
+        """Unknown outside the workers."""
+        return 0
+
+    def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
+        return _evaluator(self).score(problem, solutions)
+
+
+def worker_pool(workers: int, *, model: str | None, device: str | None) -> Pool:
+    """A pool whose workers share the GPUs, unless the model needs none or the user has named a device."""
+    on_gpus = model is not None and device in (None, "cuda") and needs_device(model)
+    return Pool(workers, gpus=visible_gpus() if on_gpus else ())
+
+
+def needs_device(model: str) -> bool:
+    """Whether a model runs in PyTorch or vLLM on this machine."""
+    return not (is_reranker(model) or is_remote(model) or asked_model(model) == EMBEDDED)
+
+
+def preferring_vllm(model: str, options: Mapping[str, Any] | bool | None) -> str | None:
+    """The name under which vLLM runs a model folder or a model on the hub; None if it is not to be used.
+
+    Args:
+        options: of vLLM; True for none; False for no vLLM. None uses vLLM if it is installed and there is a GPU.
+    """
+    if options is False or (options is None and not (visible_gpus() and importlib.util.find_spec("vllm"))):
+        return None
+    return vllm_name(model, options if isinstance(options, Mapping) else {})
+
+
+@cache
+def _generator(asked: WorkerGenerator) -> Sampler:
+    load = partial(load_generator, device=asked.device, precision=asked.precision, chat=asked.chat)
+    return _first_that_loads(load, asked.in_vllm, asked.model)
+
+
+@cache
+def _evaluator(asked: WorkerEvaluator) -> Evaluator:
+    load = partial(load_evaluator, device=asked.device, precision=asked.precision, calibrated=asked.calibrated)
+    return _first_that_loads(load, asked.in_vllm, asked.model)
+
+
+def _first_that_loads(load: Callable[[str], Engine], in_vllm: str | None, model: str) -> Engine:
+    """vLLM supports fewer architectures and sizes than transformers."""
+    if in_vllm is not None:
+        try:
+            return load(in_vllm)
+        except (QuorumError, ImportError) as error:
+            print(f"Using transformers instead of vLLM. {error}", file=sys.stderr, flush=True)
+    return load(model)
