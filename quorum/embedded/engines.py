@@ -154,11 +154,12 @@ def draw(logits_RV: Floats, params: SamplingParams, rows_S: Ints, uniforms_S: ND
         return best_R[rows_S]
     scaled_RV = logits_RV.astype(np.float64) / params.temperature
     probs_RV = np.exp(scaled_RV - scaled_RV.max(axis=-1, keepdims=True))
-    descending_RV = np.sort(probs_RV, axis=-1)[:, ::-1][:, : params.top_k or None]
-    before_RV = descending_RV.cumsum(axis=-1) - descending_RV
-    num_kept_R = (before_RV < params.top_p * descending_RV.sum(axis=-1, keepdims=True)).sum(axis=-1)
-    least_R1 = np.take_along_axis(descending_RV, num_kept_R[:, None] - 1, axis=-1)
-    cumulative_SV = np.where(probs_RV < least_R1, 0, probs_RV).cumsum(axis=-1)[rows_S]
+    if params.top_k or params.top_p < 1:
+        descending_RV = np.sort(probs_RV, axis=-1)[:, ::-1][:, : params.top_k or None]
+        before_RV = descending_RV.cumsum(axis=-1) - descending_RV
+        num_kept_R = (before_RV < params.top_p * descending_RV.sum(axis=-1, keepdims=True)).sum(axis=-1)
+        probs_RV[probs_RV < np.take_along_axis(descending_RV, num_kept_R[:, None] - 1, axis=-1)] = 0
+    cumulative_SV = probs_RV.cumsum(axis=-1)[rows_S]
     tokens_S: Ints = (cumulative_SV <= uniforms_S[:, None] * cumulative_SV[:, -1:]).sum(axis=-1)
     return tokens_S
 
