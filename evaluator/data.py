@@ -9,7 +9,7 @@ from typing import Any
 from quorum.answers import is_correct as equals_expected
 from quorum.errors import InputError, RowError
 from quorum.problems import problem_hash
-from quorum.programs.solutions import read_answer, with_language
+from quorum.programs.solutions import read_solution, with_language
 from quorum.samples import ReadCounts, Row
 from quorum.samples.parse import parse_object, shown, shown_keys
 from quorum.samples.read import distinct_rows, placed_rows
@@ -124,10 +124,15 @@ def is_correct(row: Row) -> bool:
             f"sample {row.sample} of {shown(row.id)} cannot be graded. Add `expected_answer` or `symbolic_correct` to "
             "its row."
         )
-    last_number = row.finish_reason != "length"  # where a text was cut off is not its answer
     answer = row.predicted_answer
     if not row.is_extracted:
-        answer = read_answer(row.generation, expected=row.expected_answer, last_number=last_number)
+        answer = read_solution(
+            row.generation,
+            problem=row.problem,
+            expected=row.expected_answer,
+            finish_reason=row.finish_reason,
+            reasoning=row.reasoning,
+        ).answer
     return equals_expected(answer, problem=row.problem, expected=row.expected_answer)
 
 

@@ -18,6 +18,7 @@ from quorum.evaluator.calibration import calibration_of
 from quorum.models.model_folder import read_card
 from quorum.models.prompts import VerdictPrompt, solution_prompt
 from quorum.models.protocols import Completion, Request, SamplingParams
+from quorum.models.slots import SampleQueue
 from quorum.samples.chat import bare_solution
 
 NAME = "embedded"
@@ -43,6 +44,7 @@ class EmbeddedGenerator:
     """Samples from an embedded generator."""
 
     name = NAME
+    has_slots = True
 
     def __init__(self, folder: Path) -> None:
         self.model = Llama.load(folder)
@@ -57,49 +59,77 @@ class EmbeddedGenerator:
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         """One completion per seed, as they finish. A prompt that is empty or too long gives finish_reason "error"."""
-        wanted = []
+        wanted: list[Wanted] = []
+        in_slots: list[tuple[Request, Sequence[Wanted]]] = []
         for number, request in enumerate(requests):
             prompt = tuple(self._tokenizer.encode(request.prompt))
-            for sample, seed in enumerate(request.seeds):
-                if 0 < len(prompt) < self.model.max_tokens:
-                    wanted.append(Wanted(number, sample, prompt, seed))
-                else:
-                    error = f"the prompt has {len(prompt):,} tokens, but must have 1 to {self.model.max_tokens - 1:,}"
-                    yield Completion(number, sample, "", 0, len(prompt), "error", error)
+            samples = [Wanted(number, sample, prompt, seed) for sample, seed in enumerate(request.seeds)]
+            if not 0 < len(prompt) < self.model.max_tokens:
+                error = f"the prompt has {len(prompt):,} tokens, but must have 1 to {self.model.max_tokens - 1:,}"
+                yield from (Completion(number, one.sample, "", 0, len(prompt), "error", error) for one in samples)
+            elif request.slots is None:
+                wanted += samples
+            elif samples:
+                in_slots.append((request, samples))
+        if in_slots:
+            yield from self._complete(in_slots, params)
         for first in range(0, len(wanted), SAMPLES_AT_A_TIME):
-            yield from self._complete(wanted[first : first + SAMPLES_AT_A_TIME], params)
+            batch = wanted[first : first + SAMPLES_AT_A_TIME]
+            yield from self._complete([(Request("", tuple(one.seed for one in batch)), batch)], params)
 
-    def _complete(self, wanted: Sequence[Wanted], params: SamplingParams) -> Iterator[Completion]:
-        """Draw samples in one batch, with one row for all samples whose texts are the same so far."""
-        prompts = list(dict.fromkeys(sample.prompt for sample in wanted))
-        rows_S = np.array([prompts.index(sample.prompt) for sample in wanted])
-        lengths_R = np.array([len(prompt) for prompt in prompts])
-        max_tokens = min(
-            params.token_limit(is_chat=False) or self.model.max_tokens, self.model.max_tokens - lengths_R.min()
+    def _complete(
+        self, groups: Sequence[tuple[Request, Sequence[Wanted]]], params: SamplingParams
+    ) -> Iterator[Completion]:
+        """Draw samples in one batch, with one row for all samples whose texts are the same so far.
+
+        Args:
+            groups: requests, whose slots say when to start and cancel, each with its samples.
+        """
+        wanted = [sample for _, samples in groups for sample in samples]
+        sizes = [len(samples) for _, samples in groups]
+        queues, firsts = [SampleQueue(request) for request, _ in groups], np.cumsum([0, *sizes])
+        group_S, lengths = np.repeat(np.arange(len(groups)), sizes), [len(sample.prompt) for sample in wanted]
+        limit = self.model.max_tokens
+        max_tokens = min(params.token_limit(is_chat=False) or limit, limit - min(lengths))
+        num_rows = sum(
+            min(len(samples), request.slots.size) if request.slots else len(samples) for request, samples in groups
         )
-        cache = self.model.new_cache(len(wanted), min(lengths_R.max() + max_tokens, self.model.max_tokens))
-        logits_RV = np.concatenate(
-            [self.model.read(prompt, cache[:, :, row:])[:, -1] for row, prompt in enumerate(prompts)]
-        )
+        cache = self.model.new_cache(num_rows, min(max(lengths) + max_tokens, limit))
         uniforms_ST = np.array([np.random.default_rng(sample.seed).random(max_tokens) for sample in wanted])
-        tokens_ST = np.zeros(uniforms_ST.shape, dtype=np.int64)
-        active_S = np.arange(len(wanted))
-        for place in range(max_tokens):
-            tokens_S = draw(logits_RV, params, rows_S, uniforms_ST[active_S, place])
-            tokens_ST[active_S, place] = tokens_S
-            is_done_S = (tokens_S == END) | (lengths_R[rows_S] + 1 == self.model.max_tokens) | (place + 1 == max_tokens)
-            for sample in active_S[is_done_S].tolist():
-                yield self._completion(wanted[sample], tokens_ST[sample, : place + 1].tolist())
-            active_S, rows_S, tokens_S = (values[~is_done_S] for values in (active_S, rows_S, tokens_S))
-            if not len(active_S):
+        tokens_ST, places_S = np.zeros(uniforms_ST.shape, dtype=np.int64), np.zeros(len(wanted), dtype=np.int64)
+        active_S = rows_S = lengths_R = np.zeros(0, dtype=np.int64)
+        logits: list[Floats] = []
+        while True:
+            if new := [int(firsts[group]) + i for group, queue in enumerate(queues) for i in queue.take()]:
+                prompts = {p: len(lengths_R) + i for i, p in enumerate(dict.fromkeys(wanted[s].prompt for s in new))}
+                logits += [self.model.read(prompt, cache[:, :, row:])[:, -1] for prompt, row in prompts.items()]
+                active_S, rows_S = np.append(active_S, new), np.append(rows_S, [prompts[wanted[s].prompt] for s in new])
+                lengths_R = np.append(lengths_R, [len(prompt) for prompt in prompts])
+            if not logits:
                 return
+            logits_RV = logits[0] if len(logits) == 1 else np.concatenate(logits)
+            tokens_S = draw(logits_RV, params, rows_S, uniforms_ST[active_S, places_S[active_S]])
+            tokens_ST[active_S, places_S[active_S]] = tokens_S
+            places_S[active_S] += 1
+            is_done_S = (tokens_S == END) | (lengths_R[rows_S] + 1 == limit) | (places_S[active_S] == max_tokens)
+            for sample in np.sort(active_S[is_done_S]).tolist():
+                queues[group_S[sample]].finish()
+                yield self._completion(wanted[sample], tokens_ST[sample, : places_S[sample]].tolist())
+            is_cancelled_S = np.array([queue.is_cancelled for queue in queues])[group_S[active_S]] & ~is_done_S
+            for sample in active_S[is_cancelled_S].tolist():
+                queues[group_S[sample]].finish()
+                one = wanted[sample]
+                yield Completion(one.request, one.sample, "", int(places_S[sample]), len(one.prompt), "cancelled")
+            goes_on_S = ~(is_done_S | is_cancelled_S)
+            active_S, rows_S, tokens_S = (values[goes_on_S] for values in (active_S, rows_S, tokens_S))
             branches_R, rows_S = np.unique(rows_S * logits_RV.shape[1] + tokens_S, return_inverse=True)
             sources_R, last_R = np.divmod(branches_R, logits_RV.shape[1])
-            lengths_R = lengths_R[sources_R]
-            moved = np.flatnonzero(sources_R != np.arange(len(sources_R)))
-            cache[:, :, moved, :, : lengths_R.max()] = cache[:, :, sources_R[moved], :, : lengths_R.max()]
-            logits_RV = self.model.logits(last_R[:, None], cache, lengths_R)[:, -1]
-            lengths_R = lengths_R + 1
+            lengths_R, logits = lengths_R[sources_R], []
+            if len(active_S):
+                moved = np.flatnonzero(sources_R != np.arange(len(sources_R)))
+                cache[:, :, moved, :, : lengths_R.max()] = cache[:, :, sources_R[moved], :, : lengths_R.max()]
+                logits = [self.model.logits(last_R[:, None], cache, lengths_R)[:, -1]]
+                lengths_R = lengths_R + 1
 
     def _completion(self, wanted: Wanted, tokens: list[int]) -> Completion:
         has_ended = tokens[-1] == END
@@ -118,6 +148,7 @@ class EmbeddedGenerators:
     """Gives each question to the generator that has learned the most similar ones."""
 
     name = NAME
+    has_slots = True
 
     def __init__(self, generators: Sequence[EmbeddedGenerator]) -> None:
         self._generators = generators
