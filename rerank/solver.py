@@ -17,7 +17,7 @@ from quorum.models import Completion, Evaluator, Sampler, SamplingParams
 from quorum.models.names import members
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
 from quorum.models.slots import Slots, has_slots
-from quorum.programs.solutions import read_answer, with_values
+from quorum.programs.solutions import read_solution, with_values
 from quorum.reranking.choice import Choice, ChoiceOptions, choose_answer
 from quorum.reranking.sampling import Count, Sampling
 from quorum.reranking.scoring import ScoredOnce
@@ -232,15 +232,18 @@ class ProblemSolver:
         )
 
     def _candidate(self, problem: Problem, completion: Completion) -> Candidate:
+        reading = read_solution(
+            completion.text,
+            self._options.prompt.solutions,
+            problem=problem.text,
+            expected=problem.expected_answer,
+            finish_reason=completion.finish_reason,
+            reasoning=completion.reasoning,
+            policy=self._options.policy,
+        )
         return Candidate(
             sample=completion.sample,
-            answer=read_answer(
-                completion.text,
-                self._options.prompt.solutions,
-                problem=problem.text,
-                expected=problem.expected_answer,
-                last_number=completion.finish_reason == "stop",
-            ),
+            answer=reading.answer,
             generation=completion.text,
             model=completion.provenance.get("model", self._sampler.name),
             num_tokens=completion.num_tokens,

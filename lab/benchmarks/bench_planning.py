@@ -20,7 +20,7 @@ import numpy as np
 
 from quorum.lab.benchmarks.timing import options
 from quorum.reranking.grading import GradedProblem, grade_rows
-from quorum.reranking.planning.costs import simultaneous_lower
+from quorum.reranking.planning.bounds import simultaneous_lower
 from quorum.reranking.planning.plans import Plan, cheapest, future_interval, make_plans, with_bounds
 from quorum.reranking.stopping.replay import replay
 from quorum.reranking.stopping.rules import StopRule, parse_rule

@@ -18,7 +18,8 @@ from quorum.reranking.estimators.estimates import estimate, parameter_grid
 from quorum.reranking.estimators.intervals import intervals, wilson_interval
 from quorum.reranking.grading import GradedProblem, has_scores
 from quorum.reranking.naming import title
-from quorum.reranking.planning.costs import Rates, TokenCounts, count_tokens, samples_to_score, simultaneous_lower
+from quorum.reranking.planning.bounds import simultaneous_lower
+from quorum.reranking.planning.costs import Rates, TokenCounts, count_tokens, samples_to_score
 from quorum.reranking.stopping.replay import replay
 from quorum.reranking.stopping.rules import StopRule, parse_rule, settling_strategies
 from quorum.reranking.strategies import DEFAULT_TOP_NS, PLANNED_KS, STRATEGIES

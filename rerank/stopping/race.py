@@ -24,22 +24,23 @@ class Race:
         budget: maximum number of samples.
 
     Attributes:
+        num_finished: samples counted so far.
         totals: the summed weight of each cluster.
         leader: the cluster with the largest total; None before any vote.
     """
 
-    __slots__ = ("_budget", "_first", "_lead", "_num_finished", "_num_votes", "_second", "_sum", "leader", "totals")
+    __slots__ = ("_budget", "_first", "_lead", "_num_votes", "_second", "_sum", "leader", "num_finished", "totals")
 
     def __init__(self, lead: float, *, budget: int) -> None:
         self._lead, self._budget = lead, budget
-        self._num_finished = self._num_votes = 0
+        self.num_finished = self._num_votes = 0
         self._first = self._second = self._sum = 0.0
         self.totals: dict[int, float] = {}
         self.leader: int | None = None
 
     def add(self, label: int | None, weight: float = 1.0) -> None:
         """Count a finished sample, which votes for a cluster with a weight of at least 0, or has no answer."""
-        self._num_finished += 1
+        self.num_finished += 1
         if label is None:
             return
         self._num_votes += 1
@@ -60,11 +61,11 @@ class Race:
     @property
     def needed(self) -> float:
         """The lead that ends the race now."""
-        return self._lead * (1 - self._num_finished / self._budget)
+        return self._lead * (1 - self.num_finished / self._budget)
 
     @property
     def reason(self) -> Literal["settled", "budget"] | None:
         """Why the race is over; None if it is not."""
-        if self._num_finished >= self._budget:
+        if self.num_finished >= self._budget:
             return "budget"
         return "settled" if self.lead >= self.needed - ROUNDING else None

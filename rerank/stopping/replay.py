@@ -93,6 +93,8 @@ def replay(
     """
     if not problems:
         raise InputError("there are no problems to replay stopping rules on")
+    if any(rule.is_race for rule in rules):
+        raise InputError("a race depends on the lengths of the samples. Replay it with `quorum plan`.")
     smallest = min(len(problem.candidates) for problem in problems)
     size = smallest if budget is None else budget
     if not 1 <= size <= smallest:

@@ -190,8 +190,11 @@ class Watch:
 
     @property
     def num_slots(self) -> int:
-        """How many samples to keep running, asked before the first one: at least those that the rule cannot spare."""
-        return self.rule.slots or max(DEFAULT_SLOTS, self.num_until_stop())
+        """How many samples to keep running, asked before the first one.
+
+        Those that run when the rule is met are wasted. So a small budget gets only the slots that the rule must fill.
+        """
+        return self.rule.slots or min(DEFAULT_SLOTS, max(self.num_until_stop(), self._budget // 4))
 
     def add(self, sample: int, label: int | None, score: float | None, *, pending: bool = False) -> None:
         """Add a sample; see `Tally.add`. A failed sample counts as one without an answer."""

@@ -11,7 +11,8 @@ import pytest
 from quorum.errors import InputError
 from quorum.reranking.estimators.intervals import exact_lower
 from quorum.reranking.grading import GradedProblem
-from quorum.reranking.planning.costs import Rates, common_reach, count_tokens, samples_to_score, simultaneous_lower
+from quorum.reranking.planning.bounds import common_reach, simultaneous_lower
+from quorum.reranking.planning.costs import Rates, count_tokens, samples_to_score
 from quorum.reranking.planning.document import PlanDocument, plan_markdown, plan_svg
 from quorum.reranking.planning.plans import Plan, cheapest, frontier, future_interval, make_plans, problems_to_confirm
 from quorum.reranking.planning.power import powers
