@@ -3,24 +3,27 @@
 import itertools
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from quorum.answers import cluster
 from quorum.errors import InputError, Unavailable
 from quorum.evaluator.reply_evaluator import ReplyEvaluator, writes_replies
-from quorum.models.protocols import AnswerEvaluator, Evaluator
-from quorum.programs.solutions import read_answer
+from quorum.models.protocols import Evaluator
 from quorum.runs.batches import Backend, chunk_of, here, make_rows
 from quorum.runs.shards import Journal
 from quorum.samples import Row
 from quorum.samples.by_problem import RowBlock, StoredRows, by_problem, first_problems
-from quorum.samples.rows import as_candidate
+from quorum.types import CHOICE_FIELDS
 
 ROWS_PER_BLOCK = 512
 REPLIES_PER_BLOCK = 128  # rows for evaluators that write replies, which takes much longer
+SCORE = "reward_model_score"
+
+Fields = dict[str, Any]
+RowScorer = Callable[[Sequence[Row]], list[Fields]]
+"""Gives the rows of one problem their score, and further fields."""
 
 
 @dataclass(slots=True)
@@ -32,17 +35,24 @@ class ScoreTally:
         failed: rows whose sampling failed. They get no score.
         too_long: rows that exceed the evaluator's context or that its server refused. They get no score.
         nan: rows for which the evaluator returned no number.
+        caveats: why confidences in the rows are not calibrated.
+        column: the field that holds the score.
     """
 
     rows: int = 0
     failed: int = 0
     too_long: int = 0
     nan: int = 0
+    caveats: dict[str, None] = field(default_factory=dict)
+    column: str = SCORE
 
     def add(self, row: Row) -> None:
         self.rows += 1
-        self.nan += row.has_nan_score
-        if row.reward_model_score is None:
+        score = getattr(row, self.column, None)
+        self.nan += score is not None and math.isnan(score)
+        if caveat := (row.model_extra or {}).get("confidence_caveat"):
+            self.caveats[caveat] = None
+        if score is None:
             self.failed += row.finish_reason == "error"
             self.too_long += row.finish_reason != "error"
 
@@ -81,6 +91,8 @@ def score_file(
     output: Path,
     *,
     settings: Mapping[str, Any],
+    scorer: RowScorer | None = None,
+    column: str = SCORE,
     overwrite: bool = False,
     backend: Backend = here,
     chunk: tuple[int, int] | None = None,
@@ -99,6 +111,7 @@ def score_file(
         output: `.jsonl`, `.jsonl.gz` or `.parquet`.
         settings: anything else that affects the scores, such as a hash of the weights. Resuming with other settings is
             an error.
+        scorer, column: see `scored_rows`.
         overwrite: start again instead of resuming.
         backend: where blocks are scored.
         chunk: (number, total): score only this part of the blocks. The concatenated files of all chunks equal the file
@@ -116,15 +129,16 @@ def score_file(
     """
     if not rows:
         raise InputError("there are no rows to score. Check the input files.")
-    tally = ScoreTally()
+    tally = ScoreTally(column=column)
     is_new = make_rows(
         output,
         _blocks(evaluator, rows),
-        partial(_scored_block, evaluator, on_rows=on_rows),
+        partial(_scored_block, evaluator, scorer=scorer, column=column, on_rows=on_rows),
         keeps_rows=True,
         keys=lambda block: [row.key for row in block],
         per_batch=1,
-        settings={"evaluator": evaluator.name, "rows": rows.digest, **settings},
+        settings={"evaluator": evaluator.name, "rows": rows.digest, **settings}
+        | ({} if column == SCORE else {"column": column}),
         on_row=tally.add,
         overwrite=overwrite,
         backend=backend,
@@ -162,22 +176,29 @@ def _scored_block(
     evaluator: Evaluator,
     blocks: Sequence[Iterable[Row]],
     *,
+    scorer: RowScorer | None,
+    column: str,
     on_rows: Callable[[int], None] | None,
     journal: Journal | None = None,
 ) -> list[Row]:
-    return scored_rows(evaluator, [row for block in blocks for row in block], on_rows=on_rows, journal=journal)
+    rows = [row for block in blocks for row in block]
+    return scored_rows(evaluator, rows, scorer=scorer, column=column, on_rows=on_rows, journal=journal)
 
 
 def scored_rows(
     evaluator: Evaluator,
     rows: Sequence[Row],
     *,
+    scorer: RowScorer | None = None,
+    column: str = SCORE,
     on_rows: Callable[[int], None] | None = None,
     journal: Journal | None = None,
 ) -> list[Row]:
     """Add the evaluator's score and name to rows. Consecutive rows of one problem are scored together.
 
     Args:
+        scorer: calls the evaluator, if the rows are to get more than a score.
+        column: the field for the score. Any other than the usual one leaves the rest of the row as it is.
         on_rows: called with the number of rows just scored.
         journal: gets the rows of each problem as soon as they are scored, and has those of an interrupted run.
     """
@@ -191,9 +212,9 @@ def scored_rows(
     missing = [number for number in range(len(problems)) if number not in scored]
     has_answered = False
     try:
-        for place, scores in _scores(evaluator, [problems[number] for number in missing]):
+        for place, scores in _scores(evaluator, scorer, [problems[number] for number in missing]):
             has_answered = True
-            found = scored[missing[place]] = _with_scores(problems[missing[place]], scores, evaluator.name)
+            found = scored[missing[place]] = _with_scores(problems[missing[place]], scores, evaluator.name, column)
             if journal is not None:
                 journal.add(*found)
             if on_rows is not None:
@@ -204,46 +225,42 @@ def scored_rows(
     return [row for number in range(len(problems)) for row in scored[number]]
 
 
-def _with_scores(problem: _Problem, scores: Iterable[float | None], evaluator: str) -> list[Row]:
+def _with_scores(problem: _Problem, scores: Iterable[Fields], evaluator: str, column: str) -> list[Row]:
     """The rows with their scores. Those whose sampling failed have none."""
-    left = iter(scores)
-    return [
-        row.model_copy(
-            update={
-                "reward_model_score": None if row.finish_reason == "error" else next(left),
-                "evaluator": evaluator,
-            }
-        )
-        for row in problem.rows
-    ]
+    left, rows = iter(scores), []
+    for row in problem.rows:
+        fields = {SCORE: None} if row.finish_reason == "error" else next(left)
+        if column == SCORE:
+            rows.append(_without_choice(row).model_copy(update={**fields, "evaluator": evaluator}))
+        else:
+            rows.append(row.model_copy(update={column: fields[SCORE]}))
+    return rows
 
 
-def _scores(evaluator: Evaluator, problems: Sequence[_Problem]) -> Iterable[tuple[int, list[float | None]]]:
-    """(index of the problem, scores of its solutions), without those whose sampling failed."""
-    solved = [
-        (problem.rows[0].problem, [row.generation for row in problem.rows if row.finish_reason != "error"])
-        for problem in problems
-    ]
-    if isinstance(evaluator, ReplyEvaluator):
-        return evaluator.score_problems(solved)
-    if isinstance(evaluator, AnswerEvaluator):
-        return ((number, _answer_scores(evaluator, problem.rows)) for number, problem in enumerate(problems))
-    return (
-        (number, evaluator.score(problem, solutions) if solutions else [])
-        for number, (problem, solutions) in enumerate(solved)
-    )
+def _without_choice(row: Row) -> Row:
+    """The row without the confidence that belonged to an earlier score."""
+    if "num_compared" not in (row.model_extra or {}):
+        return row
+    return Row.model_validate(row.model_dump(exclude_unset=True, exclude=set(CHOICE_FIELDS)))
 
 
-def _answer_scores(evaluator: AnswerEvaluator, rows: Sequence[Row]) -> list[float | None]:
-    """The scores from an evaluator that compares all solutions, and knows what their rows say. No answer scores 0."""
-    drawn = [row for row in rows if row.finish_reason != "error"]
-    answers = [
-        row.predicted_answer if row.is_extracted else read_answer(row.generation, problem=row.problem) for row in drawn
-    ]
-    candidates = [as_candidate(row, answer, row.generation) for row, answer in zip(drawn, answers, strict=True)]
-    labels = cluster([candidate.answer for candidate in candidates])
-    scores = evaluator.candidate_scores(rows[0].problem, candidates, labels)
-    return [0.0 if score is None else score for score in scores]
+def _scores(
+    evaluator: Evaluator, scorer: RowScorer | None, problems: Sequence[_Problem]
+) -> Iterator[tuple[int, list[Fields]]]:
+    """(index of the problem, new fields of its rows), without the rows whose sampling failed."""
+    drawn = [[row for row in problem.rows if row.finish_reason != "error"] for problem in problems]
+    if scorer is not None:
+        return ((number, scorer(rows) if rows else []) for number, rows in enumerate(drawn))
+    solved = [(p.rows[0].problem, [row.generation for row in rows]) for p, rows in zip(problems, drawn, strict=True)]
+    return ((number, [{SCORE: score} for score in scores]) for number, scores in _plain_scores(evaluator, solved))
+
+
+def _plain_scores(
+    evaluator: Evaluator, problems: Sequence[tuple[str, Sequence[str]]]
+) -> Iterator[tuple[int, list[float | None]]]:
+    if isinstance(evaluator, ReplyEvaluator):  # asks about all at once, which keeps a server busy
+        return evaluator.score_problems(problems)
+    return ((number, evaluator.score(text, texts) if texts else []) for number, (text, texts) in enumerate(problems))
 
 
 def largest_drift(scores: Sequence[float | None], reference: Sequence[float | None]) -> float:

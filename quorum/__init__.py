@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from quorum.answers import Grade as Grade
+    from quorum.api.answers import cluster as cluster
+    from quorum.api.answers import extract as extract
+    from quorum.api.answers import grade as grade
     from quorum.api.choosing import Reranked as Reranked
-    from quorum.api.choosing import cluster as cluster
-    from quorum.api.choosing import extract as extract
-    from quorum.api.choosing import grade as grade
     from quorum.api.choosing import rerank as rerank
     from quorum.api.choosing import train_reranker as train_reranker
     from quorum.api.planning import SamplePlan as SamplePlan
@@ -26,7 +26,8 @@ if TYPE_CHECKING:
     from quorum.errors import QuorumError as QuorumError
 else:
     _MODULES = {
-        **dict.fromkeys(("Reranked", "cluster", "extract", "grade", "rerank"), "quorum.api.choosing"),
+        **dict.fromkeys(("cluster", "extract", "grade"), "quorum.api.answers"),
+        **dict.fromkeys(("Reranked", "rerank"), "quorum.api.choosing"),
         **dict.fromkeys(("SamplePlan", "plan"), "quorum.api.planning"),
         **dict.fromkeys(("SampleComparison", "SampleReport", "compare", "report"), "quorum.api.reports"),
         "train_reranker": "quorum.api.choosing",

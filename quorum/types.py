@@ -13,6 +13,8 @@ else:
     FloatArray = Any  # NumPy is slow to import, and problems and candidates do not need it
 
 Solutions = Literal["words", "programs"]  # what a generator writes
+# Fields of a scored row that depend on the other samples of its problem; see `quorum.reranking.stored_choice`.
+CHOICE_FIELDS = ("selector", "num_compared", "answer_confidence", "answer_risk", "confidence_caveat")
 
 
 @dataclass(frozen=True, slots=True)

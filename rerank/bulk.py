@@ -4,27 +4,20 @@ import contextlib
 import heapq
 import itertools
 import json
-import sys
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from quorum.answers.policy import Policy
-from quorum.errors import InputError, QuorumError
-from quorum.programs.solutions import with_values
-from quorum.reranking.choice import cluster_fields, select_cluster, selection_fields
+from quorum.errors import QuorumError
 from quorum.reranking.gathering import Buckets, Placed, read_bucket, read_first, spread_rows
-from quorum.reranking.grading import GradedProblem, grade_rows, has_scores
-from quorum.reranking.learned.reranker import Reranker
-from quorum.reranking.strategies import (
-    DEFAULT_K,
-    DEFAULT_TOP_N,
-    MOST_PROBABLE,
-    VOTE,
-    WEIGHTED_VOTE,
-    find_strategy,
+from quorum.reranking.row_selection import (
+    RerankOptions,
+    RerankSummary,
+    check_options,
+    check_outcome,
+    select_answers,
+    total,
 )
 from quorum.runs.batches import Backend
 from quorum.runs.resuming import read_record
@@ -32,143 +25,7 @@ from quorum.runs.shards import MANIFEST, ShardedFile, Shards
 from quorum.samples import ReadCounts, ReadOptions
 from quorum.samples.output import write_table
 from quorum.samples.read import distinct_rows
-from quorum.samples.rows import Row
 from quorum.samples.write import UNFINISHED, atomic_file
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class RerankOptions:
-    """How answers are extracted, compared and chosen.
-
-    Attributes:
-        strategy: None for the weighted vote, and the majority vote for problems without scores. With a reranker, None
-            takes the most probable answer.
-        k, top_n: see `quorum.reranking.strategies.select`.
-        seed: breaks ties, together with the problem's id.
-        policy, last_number, re_extract: see `grade_rows`.
-        reranker: replaces the scores of the rows by the probabilities of their answers.
-    """
-
-    strategy: str | None = None
-    k: int = DEFAULT_K
-    top_n: int = DEFAULT_TOP_N
-    seed: int = 0
-    policy: Policy = Policy()
-    last_number: bool = True
-    re_extract: bool = False
-    reranker: Reranker | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class RerankSummary:
-    """Facts about the rows that were reranked.
-
-    Attributes:
-        counts: rows read and skipped.
-        num_problems: number of problems.
-        num_greedy: problems with one greedy sample among several. Greedy samples vote unless every problem has one.
-        has_scores: whether a sample with an answer has a score.
-        num_nan: scores that are not a number.
-        num_tied: problems in which a random order decided between answers that ranked equally.
-        num_abstained: problems without an answer to choose.
-        num_graded: problems with an expected answer.
-        num_correct: those of them whose chosen answer is correct.
-        num_chosen: chosen answers by strategy.
-    """
-
-    counts: ReadCounts = field(default_factory=ReadCounts)
-    num_problems: int = 0
-    num_greedy: int = 0
-    has_scores: bool = False
-    num_nan: int = 0
-    num_tied: int = 0
-    num_abstained: int = 0
-    num_graded: int = 0
-    num_correct: int = 0
-    num_chosen: Mapping[str, int] = field(default_factory=dict)
-
-
-def select_answers(
-    rows: Iterable[Row], options: RerankOptions, *, workers: int | None
-) -> tuple[RerankSummary, list[str]]:
-    """Select an answer for each problem.
-
-    Returns:
-        A summary without `counts`, and a line of JSON per problem, in the order of their first rows.
-    """
-    order: dict[str, int] = {}
-    graded = grade_rows(
-        _numbered(rows, order),
-        policy=options.policy,
-        workers=workers,
-        last_number=options.last_number,
-        re_extract=options.re_extract,
-        need_expected=False,
-        page_bytes=sys.maxsize,  # the selected solutions are written, too
-    )
-    all_greedy = any(greedy is not None for greedy in graded.greedy)
-    problems = sorted(graded.problems, key=lambda problem: order[problem.problem.id])
-    selected = [_selection(problem, options) for problem in problems]
-    summary = RerankSummary(
-        num_problems=len(graded.problems),
-        num_greedy=len(graded.problems) if all_greedy else graded.num_greedy_kept,
-        has_scores=graded.has_scores,
-        num_nan=graded.num_nan_scores,
-        num_tied=sum(fields["tied"] for fields in selected),
-        num_abstained=sum(fields["abstained"] for fields in selected),
-        num_graded=sum(fields["correct"] is not None for fields in selected),
-        num_correct=sum(fields["correct"] is True for fields in selected),
-        num_chosen=dict(Counter(fields["strategy"] for fields in selected if not fields["abstained"])),
-    )
-    lines = (json.dumps(fields, ensure_ascii=False, allow_nan=False) for fields in selected)
-    return summary, [line.encode("utf-8", "replace").decode() for line in lines]  # lone surrogates are no UTF-8
-
-
-def _numbered(rows: Iterable[Row], order: dict[str, int]) -> Iterator[Row]:
-    """Pass the rows on, and number their problems in `order`."""
-    for row in rows:
-        order.setdefault(row.id, len(order))
-        yield row
-
-
-def check_scores(strategy: str | None, summary: RerankSummary) -> None:
-    """Refuse a strategy that needs scores if no sample of any problem has one."""
-    if strategy is not None and find_strategy(strategy).needs_scores and not summary.has_scores:
-        found = "all scores are NaN" if summary.num_nan else "no sample with an answer has one"
-        raise InputError(
-            f"strategy {strategy} needs scores (`reward_model_score`), but {found}. Run `quorum score` first, or use "
-            "--strategy maj1."
-        )
-
-
-def _selection(problem: GradedProblem, options: RerankOptions) -> dict[str, Any]:
-    """The selection, its cluster's votes and scores, and all clusters.
-
-    If nothing can be selected, `abstained` is true and the fields of the selection are null. `correct` is null if the
-    correct answer is not known.
-    """
-    if options.reranker is not None:
-        problem = options.reranker.scored(problem)
-        strategy = options.strategy or MOST_PROBABLE
-    else:
-        strategy = options.strategy or (WEIGHTED_VOTE if has_scores([problem]) else VOTE)
-    selection = select_cluster(problem, strategy, k=options.k, top_n=options.top_n, seed=options.seed)
-    fields = [cluster_fields(problem, cluster) for cluster in problem.clusters]
-    chosen = {} if selection is None else fields[problem.clusters.index(selection.cluster)]
-    return {
-        "id": problem.problem.id,
-        "problem": problem.problem.text,
-        **selection_fields(problem, selection),
-        "solution": None if selection is None else with_values(selection.candidate.generation),
-        **{name: chosen.get(name) for name in ("count", "score_sum", "score_max")},
-        "abstained": selection is None,
-        "tied": selection is not None and selection.is_tied,
-        "num_samples": len(problem.candidates),
-        "clusters": fields,
-        "strategy": strategy,
-        "parameter": find_strategy(strategy).parameter_value(k=options.k, top_n=options.top_n),
-        "policy": options.policy.as_dict(),
-    }
 
 
 def rerank_file(
@@ -202,13 +59,15 @@ def rerank_file(
         overwrite: start again instead of resuming.
 
     Raises:
-        InputError: see `grade_rows` and `check_scores`.
+        InputError: see `grade_rows` and `check_outcome`.
         QuorumError: a bucket killed its workers.
     """
+    check_options(options)
     first, is_all = read_first(rows)
     if not is_all:
         options = options if overwrite else _resumed(options, output)
         all_settings = {**settings, **asdict(options)}
+        all_settings["reranker"] = None if options.reranker is None else options.reranker.as_record()
         defaults = {**asdict(RerankOptions()), "options": asdict(ReadOptions())}
         with (
             backend as run,
@@ -221,7 +80,7 @@ def rerank_file(
     with atomic_file(output) as lines:
         distinct = distinct_rows(first, options=read_options, counts=counts)
         summary, selected = select_answers(distinct, options, workers=workers)
-        check_scores(None if options.reranker else options.strategy, summary)
+        check_outcome(options, summary)
         write_table(selected, lines, name=output)
     return replace(summary, counts=counts)
 
@@ -278,7 +137,7 @@ class RerankBucket:
         try:
             with (self.shards.folder / task.shard).open("rb") as shard:
                 fields = json.loads(shard.readline())
-            fields["num_chosen"]  # missing in an earlier version's
+            fields["caveats"]  # missing in an earlier version's
             return RerankSummary(**{**fields, "counts": ReadCounts(**fields["counts"])})
         except (FileNotFoundError, ValueError, KeyError, TypeError):
             return None
@@ -307,22 +166,11 @@ def _rerank_buckets(
     counts = ReadCounts()
     for part in (buckets.counts, *(summary.counts for summary in summaries)):
         counts.add(part)
-    total = RerankSummary(
-        counts=counts,
-        num_problems=sum(summary.num_problems for summary in summaries),
-        num_greedy=sum(summary.num_greedy for summary in summaries),
-        has_scores=any(summary.has_scores for summary in summaries),
-        num_nan=sum(summary.num_nan for summary in summaries),
-        num_tied=sum(summary.num_tied for summary in summaries),
-        num_abstained=sum(summary.num_abstained for summary in summaries),
-        num_graded=sum(summary.num_graded for summary in summaries),
-        num_correct=sum(summary.num_correct for summary in summaries),
-        num_chosen=dict(sum((Counter(summary.num_chosen) for summary in summaries), Counter())),
-    )
-    check_scores(None if options.reranker else options.strategy, total)
+    summary = total(summaries, counts)
+    check_outcome(options, summary)
     shards = [file.shards.folder / task.shard for task in tasks]
     file.finish(lambda merged: write_table(_merged(shards), merged, name=output))
-    return total
+    return summary
 
 
 def _run(work: RerankBucket, tasks: Sequence[BucketTask], backend: Backend) -> list[RerankSummary]:

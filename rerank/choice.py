@@ -1,12 +1,11 @@
 """Choose an answer among the samples of a problem, compute its confidence, and decide whether to give it."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from quorum.reranking.scoring import ScoredOnce
-from quorum.reranking.selector import CandidateSet, Ranking, Selector
-from quorum.reranking.selector import ConfidenceKind as ConfidenceKind
+from quorum.reranking.selector import CandidateSet, ConfidenceKind, Ranking, Selector, candidate_set, tie_order
 from quorum.reranking.selectors import SelectorOptions
 from quorum.reranking.strategies import (
     DEFAULT_K,
@@ -15,52 +14,17 @@ from quorum.reranking.strategies import (
     SUM_DECIMALS,
     VOTE,
     Cluster,
-    Order,
     Selection,
-    build_clusters,
     choose,
-    find_strategy,
     largest_clusters,
 )
-from quorum.reranking.strategy_selector import StrategySelector, share
-from quorum.seeds import random_order
+from quorum.reranking.strategy_selector import StrategySelector
 from quorum.types import Candidate
 
 if TYPE_CHECKING:
     from quorum.reranking.grading import GradedProblem
 
-
-@dataclass(frozen=True, kw_only=True)
-class ChoiceOptions(SelectorOptions):
-    """How to choose.
-
-    Attributes:
-        strategy: a key of STRATEGIES; None for the majority vote.
-        k, top_n: see `quorum.reranking.strategies.select`.
-        calibrate: maps the share of the chosen cluster (see `share`) to the probability that it is correct; fitted on
-            validation problems with the same options. None if there is no calibration.
-        min_confidence: give no answer below this calibrated confidence; None always answers.
-        scores_answers: whether a score is the probability of the candidate's answer, and so the confidence.
-    """
-
-    calibrate: Callable[[float], float] | None = None
-    min_confidence: float | None = None
-    scores_answers: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class Calibration:
-    """How reliable answers are if they are chosen with certain options.
-
-    Attributes:
-        confidence: maps the share of the chosen cluster to the probability that it is correct; None if unknown.
-        min_confidence: give no answer below this confidence; None if no maximum risk was requested.
-        note: why the confidence is unknown although the evaluator is calibrated.
-    """
-
-    confidence: Callable[[float], float] | None = None
-    min_confidence: float | None = None
-    note: str | None = None
+ChoiceOptions = SelectorOptions
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,62 +137,13 @@ def _why_withheld(
     return f"the confidence {ranking.answers[0].confidence:.3f} is too low for the accepted risk of {max_risk:g}"
 
 
-def make_choice(
-    candidates: Sequence[Candidate], labels: Sequence[int | None], options: ChoiceOptions, *, order: Order
-) -> Choice:
-    """Choose among the candidates of one problem.
-
-    Falls back to the majority vote if the strategy needs scores and none of the candidates it considers has one.
-
-    Args:
-        candidates: at least one, in any order. Those without an answer lower the confidence and are never chosen.
-        labels: a cluster number per candidate; None for no answer.
-        options: how to choose.
-        order: breaks ties.
-    """
-    clusters = build_clusters(candidates, labels)
-    strategy, first_sample = options.strategy or VOTE, min(candidate.sample for candidate in candidates)
-    by_scores = find_strategy(strategy).needs_scores
-    selection = choose(strategy, clusters, first_sample=first_sample, order=order, k=options.k, top_n=options.top_n)
-    fell_back = selection is None and by_scores and bool(clusters)
-    if fell_back:
-        strategy, by_scores = VOTE, False
-        selection = choose(VOTE, clusters, first_sample=first_sample, order=order)
-    kind: ConfidenceKind = "score share" if by_scores else "vote share"
-    confidence = None if selection is None else share(selection.cluster, len(candidates), by_scores=by_scores)
-    if options.calibrate is not None and not fell_back:
-        kind = "calibrated"
-        confidence = None if confidence is None else options.calibrate(confidence)
-    if options.scores_answers and selection is not None and selection.candidate.score is not None:
-        kind, confidence = "calibrated", selection.candidate.score
-    return Choice(
-        strategy=strategy,
-        selection=selection,
-        clusters=tuple(largest_clusters(clusters, order=order)),
-        confidence=confidence,
-        confidence_kind=kind,
-        reason=_reason(confidence, kind, has_answers=bool(clusters), min_confidence=options.min_confidence),
-        fell_back=fell_back,
-    )
-
-
-def order_without_id(candidates: Sequence[Candidate]) -> Order:
-    """A random order for samples of a problem that has no id, keyed by their answers."""
-    return random_order(0, repr([candidate.answer for candidate in candidates]))
-
-
-def _reason(
-    confidence: float | None, kind: ConfidenceKind, *, has_answers: bool, min_confidence: float | None
-) -> str | None:
-    if confidence is None:
-        return "the first sample has no answer" if has_answers else "no sample has an answer"
-    if min_confidence is None:
-        return None
-    if kind != "calibrated":
-        return "the evaluator returned no scores, so the risk is unknown"
-    if confidence < min_confidence:
-        return f"the confidence {confidence:.3f} is below {min_confidence:.3f}, the minimum for the accepted risk"
-    return None
+def graded_set(problem: "GradedProblem", *, seed: int, without: Collection[int] = ()) -> CandidateSet:
+    """The candidates of a problem in a file, without some samples unless that leaves none."""
+    order = tie_order(seed, problem.problem.text, fallback=problem.problem.id)
+    if not without or all(candidate.sample in without for candidate in problem.candidates):
+        return candidate_set(problem.problem.text, problem.candidates, problem.labels, order=order)
+    kept = [candidate for candidate in problem.candidates if candidate.sample not in without]
+    return candidate_set(problem.problem.text, kept, [problem.label_of[c.sample] for c in kept], order=order)
 
 
 def strategy_names(problems: "Sequence[GradedProblem]") -> list[str]:
@@ -252,8 +167,11 @@ def select_cluster(
     top_n: int = DEFAULT_TOP_N,
     seed: int,
 ) -> Selection | None:
-    """The selection of one strategy from all samples of a problem, with ties broken by its id and the seed."""
-    first_sample, order = problem.candidates[0].sample, random_order(seed, problem.problem.id)
+    """The selection of one strategy from all samples of a problem, with ties broken by its question and the seed."""
+    first_sample, order = (
+        problem.candidates[0].sample,
+        tie_order(seed, problem.problem.text, fallback=problem.problem.id),
+    )
     return choose(strategy, problem.clusters, first_sample=first_sample, order=order, k=k, top_n=top_n)
 
 

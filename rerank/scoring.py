@@ -78,16 +78,6 @@ class ScoredOnce:
             return {candidate.sample: self._scores[candidate.generation] for candidate in candidates}
         return {}
 
-    def score_answers(self, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> dict[int, float | None]:
-        """The probability of each candidate's answer by sample, from an evaluator that compares them."""
-        from quorum.models.protocols import AnswerEvaluator
-
-        assert isinstance(self._evaluator, AnswerEvaluator)
-        with self._attempt():
-            scores = self._evaluator.candidate_scores(self._problem, candidates, labels)
-            return {candidate.sample: score for candidate, score in zip(candidates, scores, strict=True)}
-        return {}
-
     @contextmanager
     def _attempt(self) -> Iterator[None]:
         """Measure the time, and note why the evaluator fails. Bad input still raises."""
@@ -100,12 +90,3 @@ class ScoredOnce:
             self.error = error
         finally:
             self.took_s += perf_counter() - start_s
-
-    def notes(self, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> list[str]:
-        """Why a reranker chose its answer, and what went wrong while scoring, from evaluators that keep track of it."""
-        from quorum.models.protocols import AnswerEvaluator
-
-        found = [getattr(self._evaluator, "note", None)]
-        if isinstance(self._evaluator, AnswerEvaluator) and self.error is None:
-            found.append(self._evaluator.explain(self._problem, candidates, labels))
-        return [note for note in found if note]

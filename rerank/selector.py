@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Literal, Protocol, runtime_checkable
 
-from quorum.answers import cluster
+from quorum.answers import as_asked, cluster
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, unknown
 from quorum.reranking.strategies import ALIASES, STRATEGIES, Cluster, Order, build_clusters
@@ -68,7 +68,7 @@ def candidate_set(
         order: breaks ties; by default `tie_order` with the seed 0.
     """
     if labels is None:
-        labels = cluster([candidate.answer for candidate in candidates], policy=policy)
+        labels = cluster([c.answer and as_asked(c.answer, problem) for c in candidates], policy=policy)
     pairs = sorted(zip(candidates, labels, strict=True), key=lambda pair: pair[0].sample)
     numbers: dict[int, int] = {}
     return CandidateSet(
@@ -183,6 +183,10 @@ class Selector(ABC):
     def to_score(self, samples: CandidateSet) -> Sequence[Candidate]:
         """The candidates that an evaluator should score first."""
         return [c for c in samples.candidates if c.answer is not None] if self.needs.scores else ()
+
+    def default_samples(self, affordable: int) -> int:
+        """How many samples to draw if the user does not say, and the generator can draw `affordable` in good time."""
+        return min(affordable, self.num_samples or affordable)
 
     def check_risk(self, max_risk: float, *, num_samples: int | None, models: Collection[str]) -> None:
         """Raise an InputError that says why, if the selector cannot keep the error rate below `max_risk`.

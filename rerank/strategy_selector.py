@@ -108,6 +108,9 @@ class StrategySelector(Selector):
             clusters = [cluster for cluster in clusters if len(cluster) >= smallest]
         return sorted((c for cluster in clusters for c in cluster.candidates), key=lambda c: c.sample)
 
+    def default_samples(self, affordable: int) -> int:
+        return self.num_samples or affordable  # a calibration holds for one number
+
     def check_risk(self, max_risk: float, *, num_samples: int | None, models: Collection[str]) -> None:
         if not self.calibrations:
             return super().check_risk(max_risk, num_samples=num_samples, models=models)

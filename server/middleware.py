@@ -7,8 +7,8 @@ import logging
 import re
 import time
 from collections import OrderedDict
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
@@ -20,13 +20,16 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from quorum.server.admission import RequestContext, context_of
 from quorum.server.errors import INTERNAL_ERROR, error_response, retry_later
+from quorum.server.request_context import RequestContext, context_of
 from quorum.server.service import Service, service_of
 
 OPEN_PATHS = ("/livez", "/readyz")  # need no API key
 MODEL_PATHS = frozenset(("/solve", "/v1/solve", "/v1/score", "/get_reward", "/verify", "/v1/chat/completions"))
 TEXT_PATHS = frozenset(("/v1/rerank", "/v1/explain"))
+SOLUTION_PATHS = frozenset(("/v1/rerank", "/v1/score", "/get_reward", "/verify"))
+USUAL_BODY_BYTES = 4 * 2**20
+MAX_LARGE_BODIES = 8  # at a time; each takes a few times its size in memory
 CLIENT_CLOSED = 499  # in the log and the metrics; no client sees it
 REFUSED_LOG_S = 1.0  # between two log lines that count refused requests
 MAX_KEPT, KEPT_S = 512, 600.0  # responses to requests with an `Idempotency-Key`, and how long they are kept
@@ -63,9 +66,21 @@ class JsonRoute(APIRoute):
             return handler
 
         async def handle(request: Request) -> Response:
-            service, context = service_of(request), context_of(request)
-            settings = service.settings
-            body = await read_body(request, max_bytes=settings.max_body_bytes, timeout_s=settings.body_timeout_s)
+            service = service_of(request)
+            max_bytes = service.settings.max_body_bytes
+            if self.path not in SOLUTION_PATHS and "max_body_bytes" not in service.settings.model_fields_set:
+                max_bytes = USUAL_BODY_BYTES
+            with ExitStack() as stack:
+                body = await read_body(
+                    request,
+                    max_bytes=max_bytes,
+                    timeout_s=service.settings.body_timeout_s,
+                    on_large=lambda: stack.enter_context(_large_body(service)),
+                )
+                return await respond(request, body)
+
+        async def respond(request: Request, body: bytes) -> Response:
+            context = context_of(request)
             context.on_body()
             request = JsonRequest(request.scope, request.receive)
             request._body = body
@@ -79,8 +94,25 @@ class JsonRoute(APIRoute):
         return handle
 
 
-async def read_body(request: Request, *, max_bytes: int, timeout_s: float) -> bytes:
+@contextmanager
+def _large_body(service: Service) -> Iterator[None]:
+    if service.num_large_bodies >= MAX_LARGE_BODIES:
+        raise retry_later(503, "The server is busy with other large requests.", 2)
+    service.num_large_bodies += 1
+    try:
+        yield
+    finally:
+        service.num_large_bodies -= 1
+
+
+async def read_body(
+    request: Request, *, max_bytes: int, timeout_s: float, on_large: Callable[[], object] = lambda: None
+) -> bytes:
     """Read the body.
+
+    Args:
+        timeout_s: for each USUAL_BODY_BYTES.
+        on_large: called once, when it grows past that size.
 
     Raises:
         HTTPException: 400 it is empty, 408 it arrives too slowly, 413 it is too large, 415 it is not plain JSON.
@@ -98,11 +130,16 @@ async def read_body(request: Request, *, max_bytes: int, timeout_s: float) -> by
         raise too_large
     body = bytearray()
     try:
-        async with asyncio.timeout(timeout_s):
+        async with asyncio.timeout(timeout_s) as timeout:
             async for part in request.stream():
+                before = len(body)
                 body += part
                 if len(body) > max_bytes:
                     raise too_large
+                if before <= USUAL_BODY_BYTES < len(body):
+                    on_large()
+                if before // USUAL_BODY_BYTES < len(body) // USUAL_BODY_BYTES:
+                    timeout.reschedule(asyncio.get_running_loop().time() + timeout_s)
     except TimeoutError as error:
         raise HTTPException(408, f"The request body did not arrive within {timeout_s:g} seconds.", _CLOSE) from error
     if not body:

@@ -10,8 +10,13 @@ from pydantic import Field
 from quorum.config import Section, load_recipe
 from quorum.errors import InputError
 from quorum.models.options import GeneratorOptions
+from quorum.reranking.selector import selector_name
+from quorum.reranking.stopping import LIVE_RULES, parse_rule
+from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 
 PREFIX = "QUORUM_SERVE_"
+MAX_TIMEOUT_S = 86_400
+NO_STOP = "none"
 LOOPBACK = ("127.0.0.1", "::1", "localhost")
 
 
@@ -64,14 +69,31 @@ class ServeSettings(Section):
         ge=1,
         le=256,
         description="Samples per question if the request doesn't set `n`. By default 32, or fewer if the generator is "
-        "slow on this machine.",
+        "slow on this machine, if it reasons, or if the reranker learned from fewer.",
     )
+    default_strategy: str | None = Field(None, description="For requests that do not set `strategy`.")
+    default_k: int = Field(DEFAULT_K, ge=1, le=256, description="For requests that do not set `k`.")
+    default_top_n: int = Field(DEFAULT_TOP_N, ge=1, le=256, description="For requests that do not set `top_n`.")
+    default_stop: str | None = Field(None, description="For requests that set neither `stop` nor `max_risk`.")
+    default_max_risk: float | None = Field(None, gt=0, lt=1, description="For requests that do not set `max_risk`.")
+    default_seed: int = Field(0, ge=0, lt=2**53, description="For requests that do not set `seed`.")
     max_active: int = Field(32, ge=1, le=1024, description="Requests that can use the models at once.")
     max_waiting: int = Field(64, ge=0, le=10_000, description="Requests that may wait for the models.")
-    max_request_tokens: int = Field(262_144, ge=1, description="Limit on n x max_tokens of one request.")
-    max_body_bytes: int = Field(4 * 2**20, ge=1024)
-    timeout_s: float = Field(60.0, gt=0, le=600, description="Time limit of requests that do not set one.")
-    body_timeout_s: float = Field(15.0, gt=0, description="Time a request body may take to arrive.")
+    max_request_tokens: int = Field(
+        262_144,
+        ge=1,
+        description="Limit on n x max_tokens of one request. "
+        "By default, at least enough for `default_n` whole samples.",
+    )
+    max_body_bytes: int = Field(80 * 2**20, ge=1024, description="By default, 4 MiB for routes that take no solutions.")
+    timeout_s: float | None = Field(
+        None,
+        gt=0,
+        le=MAX_TIMEOUT_S,
+        description="Time limit of requests that do not set one. "
+        "By default 60, and more for a reasoning model and long solutions.",
+    )
+    body_timeout_s: float = Field(15.0, gt=0, description="Time for a request body to arrive, per 4 MiB.")
     keep_alive_s: float = Field(10.0, gt=0, description="Time between keep-alive comments in a silent stream.")
     drain_s: float = Field(30.0, ge=0, description="Time for running requests to finish after SIGTERM.")
     cache_entries: int = Field(1024, ge=0, description="Answers to keep for identical requests; 0: no cache.")
@@ -107,4 +129,18 @@ def load_settings(path: Path | None, environment: Mapping[str, str], overrides: 
         )
     if len({key.name for key in settings.keys}) < len(settings.keys):
         raise InputError("keys: two API keys have the same name. Rename one.")
-    return settings
+    is_from_file = not any(override.startswith("evaluator=") for override in (*variables, *overrides))
+    return settings.model_copy(update=_resolved(settings, path if is_from_file else None))
+
+
+def _resolved(settings: ServeSettings, path: Path | None) -> dict[str, str | None]:
+    """The settings that have another spelling. An evaluator is looked for beside the file first."""
+    found: dict[str, str | None] = {}
+    if settings.default_strategy is not None:
+        found["default_strategy"] = selector_name(settings.default_strategy)
+    if settings.default_stop is not None:
+        is_off = settings.default_stop == NO_STOP
+        found["default_stop"] = None if is_off else str(parse_rule(settings.default_stop, among=LIVE_RULES))
+    if path is not None and settings.evaluator and os.path.exists(beside := path.parent / settings.evaluator):
+        found["evaluator"] = str(beside)
+    return found

@@ -11,9 +11,9 @@ import uvicorn
 from fastapi import FastAPI
 from pydantic import BaseModel
 
-from quorum.reranking.solver import DEFAULT_STRATEGY
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
-from quorum.server.engine.tasks import choose_candidate
+from quorum.reranking.selector import candidate_set
+from quorum.reranking.selectors import SelectorOptions
+from quorum.server.engine.candidates import rerank_response
 from quorum.types import Candidate
 
 
@@ -37,7 +37,7 @@ app = FastAPI()
 async def rerank(ask: Ask) -> dict[str, Any]:
     """Choose with the default strategy."""
     candidates = [Candidate(i, one.answer, one.score) for i, one in enumerate(ask.candidates)]
-    return choose_candidate(candidates, strategy=DEFAULT_STRATEGY, k=DEFAULT_K, top_n=DEFAULT_TOP_N)
+    return rerank_response(candidate_set("", candidates), SelectorOptions())
 
 
 @app.post("/sum")

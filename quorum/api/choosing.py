@@ -1,82 +1,27 @@
-"""Functions for the solutions to one problem: extract an answer, grade it, group answers, choose one or learn to."""
+"""Choose one answer from the solutions to a problem."""
 
 import sys
-from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
-from typing import TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Unpack
 
-from quorum.answers import cluster as cluster_texts
-from quorum.answers import is_correct
-from quorum.answers.extract import reference_answer, solves
+from quorum.api.answers import cell_text, known_cell
+from quorum.api.answers import grade as grade
 from quorum.api.sample_data import SampleData, SampleOptions, grade_samples
-from quorum.errors import InputError
-from quorum.programs.solutions import is_program, read_answer
-from quorum.reranking.choice import order_without_id
-from quorum.reranking.learned import training
-from quorum.reranking.learned.reranker import Reranker
-from quorum.reranking.strategies import (
-    DEFAULT_K,
-    DEFAULT_TOP_N,
-    MOST_PROBABLE,
-    VOTE,
-    WEIGHTED_VOTE,
-    build_clusters,
-    choose,
-    find_strategy,
-    largest_clusters,
-)
-from quorum.types import Candidate
+from quorum.errors import InputError, explained_imports
+from quorum.reranking.given import choose_given, given_set
+from quorum.reranking.selector import ConfidenceKind
+from quorum.reranking.selectors import SelectorOptions, make_selector
+from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
+from quorum.reranking.strategy_selector import Calibration
 
-CellT = TypeVar("CellT")
+if TYPE_CHECKING:
+    from quorum.models import Evaluator
+    from quorum.reranking.learned.reranker import Reranker
 
-
-def extract(text: str | float | None, *, problem: str | None = None, last_number: bool = True) -> str | None:
-    """The final answer of a solution, or the result of a program. None or NaN has none."""
-    known = _text(text)
-    return None if known is None else read_answer(known, problem=problem, last_number=last_number)
-
-
-def grade(candidate: str | float | None, *, expected: str | float, problem: str | None = None) -> bool:
-    r"""Whether an answer is equivalent to the expected one: `0.5` is `\frac{1}{2}`, and `1,000` is `1000`.
-
-    Args:
-        candidate: an answer or a whole solution. None means no answer, which is wrong.
-        expected: an answer, or a reference solution that marks it with `\boxed{}` or `####`, as in GSM8K.
-        problem: the question. If it lists choices, the letter and the value of a choice are the same answer.
-
-    Returns:
-        Also False if equivalence cannot be decided. `quorum.answers.grade` distinguishes the two: it returns a
-        `Grade`, which is EQUAL, UNEQUAL or UNKNOWN.
-    """
-    text = _text(candidate)
-    if text is None:
-        return False
-    question, reference = problem or "", _reference(str(expected))
-    if is_program(text):
-        return is_correct(read_answer(text, "programs"), problem=question, expected=reference)
-    return solves(text, problem=question, expected=reference)
-
-
-def cluster(answers: Iterable[str | float | None]) -> list[int | None]:
-    """Number the clusters of equivalent answers by first appearance. A missing answer, None or NaN, stays None."""
-    return cluster_texts([_text(answer) for answer in answers])
-
-
-def _text(value: str | float | None) -> str | None:
-    known = _known(value)
-    return None if known is None else str(known)
-
-
-def _known(value: CellT | None) -> CellT | None:
-    """The value of a cell in a table; None for an empty one, into which pandas writes NaN or NA."""
-    return None if type(value).__name__ == "NAType" or value != value else value
-
-
-@lru_cache(maxsize=1024)  # training grades many solutions to the same problem
-def _reference(expected: str) -> str:
-    return reference_answer(expected) or ""
+Scores = Iterable[float | None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,98 +29,126 @@ class Reranked:
     """The answer chosen from several solutions to one problem.
 
     Attributes:
-        answer: None if no solution has an answer.
+        answer: None if no solution has an answer, or if it is withheld; see `reason`.
         index: position of the chosen solution, from 0; None without an answer.
         votes: number of solutions for each distinct answer, most votes first.
         strategy: name of the strategy that chose.
+        confidence: in the answer, also if it is withheld.
+        confidence_kind: "calibrated" if `confidence` is the probability that the answer is correct.
+        reason: why there is no answer.
+        notes: why a reranker chose this answer, and why a confidence is not calibrated.
     """
 
     answer: str | None
     index: int | None
     votes: dict[str, int]
     strategy: str
+    confidence: float | None = field(default=None, compare=False)
+    confidence_kind: ConfidenceKind = field(default="vote share", compare=False)
+    reason: str | None = field(default=None, compare=False)
+    notes: tuple[str, ...] = field(default=(), compare=False)
 
 
 def rerank(
-    texts: Iterable[str | float | None],
-    scores: Iterable[float | None] | None = None,
+    texts: Iterable[str | float | Mapping[str, Any] | None],
+    scores: Scores | Mapping[str, Scores] | None = None,
     *,
     problem: str | None = None,
-    evaluator: str | Path | Reranker | None = None,
+    evaluator: "str | Path | Evaluator | None" = None,
     strategy: str | None = None,
     k: int = DEFAULT_K,
     top_n: int = DEFAULT_TOP_N,
+    max_risk: float | None = None,
 ) -> Reranked:
     """Choose one answer from several solutions to the same problem.
 
     Args:
-        texts: the solutions, or just their answers. None or NaN is a missing solution.
-        scores: P(correct) of each solution, in [0, 1]. None or NaN is a missing score.
+        texts: the solutions, or just their answers; None or NaN is a missing solution. Or rows of a sample file as
+            dicts, so that a reranker can use their other fields, such as `num_generated_tokens`.
+        scores: P(correct) of each solution, in [0, 1]; None or NaN is a missing score. For a reranker that learned
+            from several score columns, a dict of such lists by column.
         problem: the question. If it lists choices, the letter and the value of a choice are the same answer.
-        evaluator: a reranker from `quorum.train_reranker`, or its file. It compares the solutions, so it needs their
-            texts and the `problem`, and uses `scores` if it learned from some.
-        strategy: a name from docs/report.md. The default is the majority vote, `maj1`; with scores the weighted vote,
-            `w.rr`; and with a reranker its most probable answer, `rr.all`.
+        evaluator: a reranker from `quorum.train_reranker`, or its file; it uses `scores` if it learned from some. Or
+            any evaluator that `Solver` takes, which then scores the texts and stays loaded.
+        strategy: `majority`, `best-of-n`, `weighted` or a name from docs/report.md. The default is a reranker's most
+            probable answer; with scores the weighted vote, `w.rr.majk`; otherwise the majority vote, `maj1`.
         k: number of largest clusters that `rr.majk` and `w.rr.majk` choose from.
         top_n: number of best-scored solutions that vote in `maj1.topn`.
+        max_risk: give no answer if more than this share of answers with that confidence is wrong. Needs a reranker or
+            a calibrated evaluator.
 
     Raises:
-        InputError: an unknown strategy, an option or a score out of range, not one score for each text, or no score at
-            all for a strategy that needs them.
+        InputError: an unknown strategy, an option or a score out of range, not one score for each text, no score at
+            all for a strategy that needs them, or a risk that is not known for these solutions.
     """
+    rows = _rows(texts, scores)
+    problem = problem or next((row["problem"] for row in rows if row.get("problem")), None)
+    model, calibrations = _loaded(evaluator)
+    options = SelectorOptions(strategy=strategy, k=k, top_n=top_n, max_risk=max_risk, calibrations=calibrations)
+    if not rows:
+        name = make_selector(options, model, has_scores=scores is not None or strategy is not None).name
+        return Reranked(None, None, {}, name, reason="there are no solutions")
+    choice = choose_given(given_set(problem, rows), options, model)
+    chosen = None if choice.selection is None or choice.reason else choice.selection.candidate
+    return Reranked(
+        answer=None if chosen is None else chosen.answer,
+        index=None if chosen is None else chosen.sample,
+        votes={str(found.answer): len(found) for found in choice.clusters},
+        strategy=choice.strategy,
+        confidence=choice.confidence,
+        confidence_kind=choice.confidence_kind,
+        reason=choice.reason,
+        notes=choice.notes,
+    )
+
+
+def _rows(
+    texts: Iterable[str | float | Mapping[str, Any] | None], scores: Scores | Mapping[str, Scores] | None
+) -> list[dict[str, Any]]:
+    """The solutions and their scores as fields of sample rows."""
     if isinstance(texts, str) or hasattr(texts, "columns"):
         raise InputError(
             f"`texts` must be a list of solutions to one problem; got a {type(texts).__name__}. For the "
             "problems of a DataFrame, use df.groupby('problem')['generation'].apply(quorum.rerank)."
         )
-    solutions = [_text(text) for text in texts]
-    answers = [extract(text, problem=problem) for text in solutions]
-    known = [None] * len(answers) if scores is None else [_known(score) for score in scores]
-    if len(known) != len(answers):
-        raise InputError(f"`scores` must have one score for each of the {len(answers)} texts; got {len(known)}.")
-    labels = cluster_texts(answers)
-    candidates = [
-        Candidate(i, answer, score, generation=text or "")
-        for i, (answer, score, text) in enumerate(zip(answers, known, solutions, strict=True))
-    ]
-    if evaluator is not None:
-        known = _reranker(evaluator).candidate_scores(_needed(problem), candidates, labels)
-        candidates = [replace(candidate, score=score) for candidate, score in zip(candidates, known, strict=True)]
-    name = strategy or (MOST_PROBABLE if evaluator is not None else VOTE if scores is None else WEIGHTED_VOTE)
-    if answers and find_strategy(name).needs_scores and all(score is None for score in known):
-        raise InputError(f"strategy {name} needs scores, but there are none. Pass `scores`, or use strategy='maj1'.")
-    clusters = build_clusters(candidates, labels)
-    selection = choose(name, clusters, first_sample=0, order=order_without_id(candidates), k=k, top_n=top_n)
-    chosen = None if selection is None else selection.candidate
-    return Reranked(
-        answer=None if chosen is None else chosen.answer,
-        index=None if chosen is None else chosen.sample,
-        votes={str(found.answer): len(found) for found in largest_clusters(clusters, len(clusters))},
-        strategy=name,
-    )
+    rows = [_row(text) if isinstance(text, Mapping) else {"generation": cell_text(text)} for text in texts]
+    columns = {} if scores is None else scores if isinstance(scores, Mapping) else {"reward_model_score": scores}
+    for name, column in columns.items():
+        values = [known_cell(value) for value in column]
+        if len(values) != len(rows):
+            raise InputError(f"`scores` must have one score for each of the {len(rows)} texts; got {len(values)}.")
+        for row, value in zip(rows, values, strict=True):
+            row[name] = None if value is None else float(value)
+    return rows
 
 
-def _reranker(evaluator: str | Path | Reranker) -> Reranker:
-    if isinstance(evaluator, Reranker):
-        return evaluator
+def _row(fields: Mapping[str, Any]) -> dict[str, Any]:
+    if "generation" not in fields and "predicted_answer" not in fields:
+        found = ", ".join(map(str, fields)) or "no fields"
+        raise InputError(f"a row needs the field `generation` or `predicted_answer`; got {found}.")
+    row = {name: known_cell(value) if isinstance(value, float) else value for name, value in fields.items()}
+    return row | {name: cell_text(fields[name]) for name in ("generation", "predicted_answer") if name in fields}
+
+
+def _loaded(evaluator: "str | Path | Evaluator | None") -> "tuple[Evaluator | None, Mapping[str, Calibration] | None]":
+    if not isinstance(evaluator, str | Path):
+        return evaluator, None
     path = Path(evaluator)
     file = path.stat() if path.exists() else None
-    return _from_file(path, None if file is None else (file.st_ino, file.st_mtime_ns))
+    return _load(str(evaluator), None if file is None else (file.st_ino, file.st_mtime_ns))
 
 
-@lru_cache(maxsize=8)
-def _from_file(path: Path, _version: tuple[int, int] | None) -> Reranker:
-    """The reranker in a file. A new version of the file is read again."""
-    return Reranker.load(path)
+@lru_cache(maxsize=4)
+@explained_imports()
+def _load(name: str, _version: tuple[int, int] | None) -> "tuple[Evaluator, Mapping[str, Calibration] | None]":
+    """A new version of a file is read again."""
+    from quorum.loading.calibration import load_calibrations
+    from quorum.loading.models import load_evaluator
+
+    return load_evaluator(name), load_calibrations(name)
 
 
-def _needed(problem: str | None) -> str:
-    if not problem:
-        raise InputError("a reranker compares the solutions with the question. Pass it as `problem`.")
-    return problem
-
-
-def train_reranker(data: SampleData, *, progress: bool = False, **options: Unpack[SampleOptions]) -> Reranker:
+def train_reranker(data: SampleData, *, progress: bool = False, **options: Unpack[SampleOptions]) -> "Reranker":
     """Learn from graded samples what tells right solutions from wrong ones. This takes seconds and runs no model.
 
     Use the result as `evaluator` in `quorum.rerank` and `quorum.solve`, or save it and name the file.
@@ -192,6 +165,8 @@ def train_reranker(data: SampleData, *, progress: bool = False, **options: Unpac
     Raises:
         InputError: the samples cannot be read, or cannot teach anything.
     """
+    from quorum.reranking.learned import training
+
     options = {"skip_unlabelled": True, **options}
     graded = grade_samples(data, page_bytes=sys.maxsize, progress=progress, **options).graded
     return training.train(graded.problems)

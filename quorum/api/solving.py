@@ -10,19 +10,20 @@ from typing import Any
 
 from quorum.errors import InputError, explained_imports
 from quorum.loading import models as load
-from quorum.loading.calibration import load_calibration, load_calibrations
+from quorum.loading.calibration import before_loading, load_calibrations
 from quorum.loading.generation import generation, generator_options
 from quorum.models import Evaluator, Sampler
 from quorum.models.api_keys import with_own_keys
 from quorum.models.options import Precision
-from quorum.models.speed import DEFAULT_N, default_samples, few_samples_notes
+from quorum.models.speed import default_samples, few_samples_notes
 from quorum.reranking import solver
+from quorum.reranking.selectors import SelectorOptions, make_selector
 from quorum.reranking.solution import Event, Solution, Solved, solution_text
-from quorum.reranking.stopping import GUARANTEED, parse_rule
+from quorum.reranking.stopping import LIVE_RULES, parse_rule
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 from quorum.types import Problem
 
-NO_EVALUATOR = "none"
+NO_EVALUATOR = NO_STOP = "none"
 
 
 class SolvedProblem(Solution):
@@ -41,9 +42,10 @@ class Solver:
     Attributes:
         generator: `embedded`, a small demonstration model; a model folder; a model on the Hugging Face hub; or
             `URL#MODEL`, any OpenAI-compatible server. An engine object also works.
-        evaluator: the same, `verdicts:MODEL` or `compare:MODEL` to ask any generator, or `none` for the majority vote.
-            The default is `embedded` with the embedded generator and `none` with any other.
-        n: number of samples; by default 32, or fewer if the generator is slow on this machine.
+        evaluator: the same, `verdicts:MODEL` or `compare:MODEL` to ask any generator, a reranker or its file, or
+            `none` for the majority vote. The default is `embedded` with the embedded generator, else `none`.
+        n: number of samples; by default 32, or fewer if the generator is slow on this machine or the
+            reranker learned from fewer.
         prompt: the generator's prompt: `boxed`, `solution`, `problem`, a text with `{problem}` in place of the
             question, or a file with such a text. The default is `boxed` for chat models and `solution` for others.
         system: the system message; by default the chat template's own, if it has one.
@@ -55,12 +57,12 @@ class Solver:
         max_tokens: maximum length of a sample. By default, a reasoning model may fill its context, another chat model
             writes up to 2,048 tokens, and a base model 512.
         seed: the same seed and question give the same samples.
-        strategy: how to choose the answer; `w.rr.majk` by default, and `maj1` without an evaluator.
+        strategy: how to choose the answer; see `quorum.rerank`.
         k: number of largest clusters that `rr.majk` and `w.rr.majk` choose from.
         top_n: number of best-scored samples that vote in `maj1.topn`.
-        stop: a rule that ends sampling early, such as `lossless`; see docs/planning.md.
+        stop: a rule that ends sampling early, such as `race` or `lossless`; see docs/planning.md.
         max_risk: give no answer if more than this share of answers with that confidence is wrong. Needs a
-            calibrated evaluator.
+            reranker or a calibrated evaluator.
         device: for local models, such as `cpu` or `cuda:1`; a GPU by default if there is one.
     """
 
@@ -143,57 +145,43 @@ class Solver:
     @explained_imports()
     def _loaded(self) -> tuple[Sampler, Evaluator | None, solver.SolveOptions, tuple[str, ...]]:
         """The models, how to solve, and the notes to add to each solution."""
-        from quorum.evaluator.reply_evaluator import needs_all_samples
-
         generator, evaluator = with_own_keys(self.generator, self._evaluator)
         evaluator_name = evaluator if isinstance(evaluator, str) else None
-        load.check_option("--device", self.device, *(name for name in (generator, evaluator) if isinstance(name, str)))
-        stop = None if self.stop is None else parse_rule(self.stop, among=GUARANTEED)
-        if stop is not None and self.max_risk is not None:
-            raise InputError("--stop and --max-risk cannot be combined, since a risk is calibrated for all samples.")
-        strategy = solver.strategy_name(
-            self.strategy,
-            has_evaluator=evaluator is not None,
-            scores_answers=load.is_reranker(evaluator),
-            stop=stop,
-        )
-        calibration = load_calibration(
-            evaluator_name if stop is None else None,
-            strategy=strategy,
-            num_samples=self.n or DEFAULT_N,
-            k=self.k,
-            top_n=self.top_n,
-            max_risk=self.max_risk,
-        )
-        asked = generation(generator, generator_options(vars(self)))
-        options = solver.SolveOptions(
-            num_samples=self.n or DEFAULT_N,
-            params=asked.params,
-            prompt=asked.prompt,
-            seed=self.seed,
+        names = [name for name in (generator, evaluator) if isinstance(name, str)]
+        load.check_option("--device", self.device, *names)
+        load.check_option("--precision", self.precision if names else None, *names)
+        stop = None if self.stop in (None, NO_STOP) else parse_rule(str(self.stop), among=LIVE_RULES)
+        choosing = SelectorOptions(
             strategy=self.strategy,
             k=self.k,
             top_n=self.top_n,
-            calibrate=calibration.confidence,
-            min_confidence=calibration.min_confidence,
             max_risk=self.max_risk,
-            calibrations=load_calibrations(evaluator_name),
-            stop=stop,
+            calibrations=load_calibrations(evaluator),
         )
-        notes = tuple(note for note in (calibration.note, asked.note) if note is not None)
+        selector = make_selector(choosing, before_loading(evaluator), stop=stop, num_samples=self.n)
+        asked = generation(generator, generator_options(vars(self)))
+        notes: tuple[str, ...] = () if asked.note is None else (asked.note,)
         if isinstance(generator, str):
             notes += load.notices(generator, evaluator_name)
-            generator = load.load_generator(generator, device=self.device, precision=self.precision, chat=self.chat)
-        if self.n is None and calibration.confidence is None:  # a calibration holds for one number of samples
-            options = replace(options, num_samples=default_samples(generator, prompt=asked.prompt, params=asked.params))
-            notes += few_samples_notes(options.num_samples, "--n")
+            precision = load.precision_for(generator, self.precision)
+            generator = load.load_generator(generator, device=self.device, precision=precision, chat=self.chat)
+        num_samples = self.n
+        if num_samples is None:
+            affordable = default_samples(generator, prompt=asked.prompt, params=asked.params)
+            num_samples = selector.default_samples(affordable)
+            notes += few_samples_notes(num_samples, "--n") if num_samples == affordable else ()
         if isinstance(evaluator, str):
-            evaluator = load.load_evaluator(evaluator, device=self.device, generator=generator)
+            precision = load.precision_for(evaluator, self.precision)
+            evaluator = load.load_evaluator(evaluator, device=self.device, precision=precision, generator=generator)
             notes += load.evaluator_notes(evaluator)
-        if stop is not None and evaluator is not None and needs_all_samples(evaluator):
-            raise InputError(
-                f"--stop cannot be combined with {evaluator.name}, which compares the solutions with each other."
-            )
+        options = solver.SolveOptions(
+            **vars(choosing),
+            num_samples=num_samples,
+            params=asked.params,
+            prompt=asked.prompt,
+            seed=self.seed,
+            stop=stop,
+        )
         return generator, evaluator, options, notes
 
 

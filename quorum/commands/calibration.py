@@ -23,11 +23,12 @@ from quorum.evaluator.calibration import (
     fit_isotonic,
 )
 from quorum.metrics import BoolArray, ProblemScores, quality_of
-from quorum.reranking.choice import ChoiceOptions, make_choice
+from quorum.reranking.choice import choose_answer, graded_set
 from quorum.reranking.grading import GradedProblem
 from quorum.reranking.report.sections import pooled_candidates, rescored, scored_candidates
+from quorum.reranking.selector import Selector
+from quorum.reranking.selectors import SelectorOptions, make_selector
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES
-from quorum.seeds import random_order
 from quorum.types import FloatArray
 
 RISKS = (0.05, 0.1, 0.2)
@@ -64,12 +65,12 @@ def calibrate(
     scores = fit(method, *pooled_candidates(for_fit))
     choices = {}
     for name, strategy in STRATEGIES.items():
-        options = ChoiceOptions(strategy=name, k=k, top_n=top_n)
-        shares, correct = _selections(for_fit, scores, options)
+        selector = make_selector(SelectorOptions(strategy=name, k=k, top_n=top_n), has_scores=True)
+        shares, correct = _selections(for_fit, scores, selector)
         if not len(shares):  # the strategy selects nothing
             continue
         confidence = fit_isotonic(shares, correct)
-        shares, correct = _selections(for_check, scores, options)
+        shares, correct = _selections(for_check, scores, selector)
         confidences = _mapped(confidence, shares)
         choices[name] = ChoiceCalibration(
             num_samples=Counter(len(problem.candidates) for problem in for_check).most_common(1)[0][0],
@@ -95,17 +96,15 @@ def check_size(num_problems: int) -> None:
 
 
 def _selections(
-    problems: Sequence[GradedProblem], scores: ScoreMap, options: ChoiceOptions
+    problems: Sequence[GradedProblem], scores: ScoreMap, selector: Selector
 ) -> tuple[FloatArray, BoolArray]:
     """The share of each problem's selected cluster, and whether it is correct. Skips problems without a selection."""
     shares, correct = [], []
     for problem in problems:
-        candidates = rescored(problem, scores).candidates
-        choice = make_choice(candidates, problem.labels, options, order=random_order(0, problem.problem.id))
+        choice = choose_answer(selector, graded_set(rescored(problem, scores), seed=0))
         if choice.selection is not None and not choice.fell_back:
-            place = [candidate.sample for candidate in candidates].index(choice.selection.candidate.sample)
             shares.append(choice.confidence)
-            correct.append(problem.is_correct(problem.labels[place]))
+            correct.append(problem.is_correct(problem.label_of[choice.selection.candidate.sample]))
     return np.array(shares, dtype=np.float64), np.array(correct, dtype=np.bool_)
 
 

@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING, cast
 from quorum.answers.policy import Policy
 from quorum.api.sample_data import SampleOptions, with_options
 from quorum.errors import InputError
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, find_strategy
+from quorum.reranking import naming
+from quorum.reranking.selector import SELECTORS, selector_name
+from quorum.reranking.strategies import ALIASES, DEFAULT_K, DEFAULT_STRATEGY, DEFAULT_TOP_N, STRATEGIES, VOTE
 from quorum.samples import ReadOptions
 from quorum.samples.importers import IMPORTERS
 from quorum.samples.rows import SCORE_TRANSFORMS, STEP_SCORES
@@ -51,7 +53,7 @@ def amount(text: str) -> float:
 def strategy(text: str) -> str:
     """Argument type: the name of a strategy."""
     try:
-        return find_strategy(text).name
+        return selector_name(text)
     except InputError as error:
         raise argparse.ArgumentTypeError(str(error)) from error
 
@@ -145,6 +147,13 @@ def add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         help="round numbers to D digits before comparing (default: compare exactly)",
     )
     group.add_argument(
+        "--unfinished-reasoning",
+        choices=("skip", "read"),
+        default="skip",
+        help="whether an answer boxed in reasoning that never ends counts, as when a sampler stops at the first box "
+        "(default: skip)",
+    )
+    group.add_argument(
         "--no-last-number",
         dest="last_number",
         action="store_false",
@@ -168,6 +177,71 @@ def add_unlabelled_argument(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="leave out problems without an expected answer (default: stop with an error)",
     )
+
+
+def add_choice_arguments(parser: "argparse.ArgumentParser | argparse._ArgumentGroup") -> None:
+    """The options of `quorum.reranking.selectors.SelectorOptions`."""
+    aliases = {name: f" or {alias}" for alias, name in ALIASES.items()}
+    described = [f"{name}{aliases.get(name, '')}: {naming.meaning(name, 0)}" for name in STRATEGIES]
+    described += [f"{name}: {selector.description}" for name, selector in SELECTORS.items()]
+    parser.add_argument(
+        "--strategy",
+        type=strategy,
+        metavar="NAME",
+        help=f"how to choose the answer (default: a reranker's most probable answer, {DEFAULT_STRATEGY} with scores, "
+        f"else {VOTE}). {'; '.join(described).replace('%', '%%')}",
+    )
+    add_size_arguments(parser)
+    parser.add_argument(
+        "--max-risk",
+        type=risk,
+        metavar="R",
+        help="withhold uncertain answers, so that at most a share R of the answers given is wrong, such as 0.1; needs "
+        "a reranker or a calibrated evaluator",
+    )
+
+
+def add_solving_arguments(parser: argparse.ArgumentParser) -> None:
+    """The options that `solve` and `serve` share. Those that are not given are None, so that a file can set them."""
+    parser.add_argument(
+        "--config",
+        type=Path,
+        metavar="FILE",
+        help="YAML file of settings, such as plan/serve.yaml; see docs/serving.md",
+    )
+    add_generator_argument(parser, required=False)
+    parser.add_argument(
+        "--evaluator",
+        metavar="MODEL",
+        help=f"the same, a reranker's file, or none for the majority vote; {ASKING_HELP} (default: embedded with the "
+        "embedded generator, otherwise none)",
+    )
+    add_sampling_arguments(parser, n=None)
+    group = parser.add_argument_group("choosing")
+    add_choice_arguments(group)
+    group.add_argument(
+        "--stop",
+        metavar="RULE",
+        help="stop sampling early: race, once one answer leads, which cancels the running samples; lossless, once "
+        "further samples cannot change the answer; anytime:0.05 or budget:0.05, once it is settled with an error of at "
+        "most 5%%; or none",
+    )
+    parser.set_defaults(k=None, top_n=None, seed=None)
+
+
+SETTINGS = {  # option of `add_solving_arguments` -> its setting in the file
+    **{name: name for name in ("generator", "evaluator", "device")},
+    **{name: f"sampling.{name}" for name in GeneratorOptions.model_fields},
+    **{name: f"default_{name}" for name in ("n", "strategy", "k", "top_n", "stop", "max_risk", "seed")},
+}
+
+
+def setting_overrides(args: argparse.Namespace) -> list[str]:
+    """The options of `add_solving_arguments` that were given, as `setting=value`."""
+    given = {setting: value for name, setting in SETTINGS.items() if (value := getattr(args, name)) is not None}
+    if args.max_risk is not None:
+        given.setdefault("default_stop", None)  # they exclude each other, and the command line wins
+    return [f"{setting}={json.dumps(value)}" for setting, value in given.items()]
 
 
 def add_size_arguments(parser: "argparse.ArgumentParser | argparse._ArgumentGroup") -> None:
@@ -268,9 +342,9 @@ def opened_backend(args: argparse.Namespace, *, model: str | None = None, use_gp
 
         yield in_threads if model is not None and is_remote(model) else here
     else:
-        from quorum.runs.pool import Pool
+        from quorum.loading.workers import worker_pool
 
-        with Pool(args.workers) as pool:
+        with worker_pool(args.workers, model=model, device=getattr(args, "device", None)) as pool:
             yield pool.each
 
 
@@ -327,15 +401,14 @@ def add_device_argument(parser: "argparse.ArgumentParser | argparse._ArgumentGro
     parser.add_argument("--device", help="cpu, cuda, cuda:1 or mps (default: a GPU if there is one)")
 
 
-def add_sampling_arguments(parser: argparse.ArgumentParser, *, n: int | None, has_seed: bool = True) -> None:
+def add_sampling_arguments(parser: argparse.ArgumentParser, *, n: int | None) -> None:
     """How many samples to draw, and the generator's options. Without `n`, the default depends on the machine."""
     group = parser.add_argument_group("sampling")
     shown = n or f"{DEFAULT_N}, or fewer if the generator is slow on this machine"
     group.add_argument("--n", type=positive, default=n, metavar="N", help=f"samples per problem (default: {shown})")
     for name, field in GeneratorOptions.model_fields.items():
         group.add_argument(f"--{name.replace('_', '-')}", help=field.description, **_ARGUMENTS[name])
-    if has_seed:
-        group.add_argument("--seed", type=seed, default=0, help="random seed (default: 0)")
+    group.add_argument("--seed", type=seed, default=0, help="random seed (default: 0)")
     add_device_argument(group)
 
 

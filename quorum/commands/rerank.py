@@ -14,41 +14,33 @@ from quorum.api.sample_data import file_facts, read_warnings, sample_files
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, output_file
 from quorum.commands.options import (
     add_backend_argument,
+    add_choice_arguments,
     add_grade_arguments,
     add_limit_argument,
-    add_size_arguments,
     extraction,
     opened_backend,
     policy,
     read_options,
     seed,
-    strategy,
 )
 from quorum.errors import InputError
-from quorum.reranking.naming import counted, meaning
-from quorum.reranking.strategies import STRATEGIES, VOTE, WEIGHTED_VOTE, find_strategy
+from quorum.reranking.naming import counted
+from quorum.reranking.strategies import VOTE, WEIGHTED_VOTE
 from quorum.runs.pool import num_workers
 from quorum.samples.write import is_stream
 from quorum.terminal import inert, say, with_progress
 
 if TYPE_CHECKING:
-    from quorum.reranking.bulk import RerankSummary
     from quorum.reranking.learned.reranker import Reranker
+    from quorum.reranking.row_selection import RerankSummary
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    descriptions = "; ".join(f"{name}: {meaning(name, 0)}" for name in STRATEGIES)
     parser.add_argument("files", nargs="+", type=Path, metavar="FILE", help="sample files, folders, or - for stdin")
     parser.add_argument(
         "-o", "--output", type=output_file, metavar="FILE", help=f"{OUTPUT_HELP} (default: JSON Lines to stdout)"
     )
-    parser.add_argument(
-        "--strategy",
-        type=strategy,
-        metavar="NAME",
-        help=f"how to choose the answer (default: {WEIGHTED_VOTE} with scores, else {VOTE}). {descriptions}. All but "
-        "first and maj1 need scores",
-    )
+    add_choice_arguments(parser)
     parser.add_argument(
         "--weights",
         type=Path,
@@ -58,7 +50,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--evaluator", metavar="FILE", help="a reranker from `quorum train reranker`; chooses the most probable answer"
     )
-    add_size_arguments(parser)
     parser.add_argument("--seed", type=seed, default=0, help="breaks ties at random (default: 0)")
     add_limit_argument(parser)
     add_grade_arguments(parser)
@@ -81,6 +72,8 @@ def run(args: argparse.Namespace) -> int:
             _copy(output, args.output)
     for warning in read_warnings(summary.counts):
         print(inert(warning), file=sys.stderr)
+    for caveat, number in summary.caveats.items():
+        say(f"warning: {counted(number, 'problem')}: {caveat}")
     if not args.quiet:
         num_rows, took_s = summary.counts.num_rows, time.monotonic() - start
         size = f"{counted(summary.num_problems, 'problem')}, {counted(num_rows, 'sample')}"
@@ -92,9 +85,11 @@ def run(args: argparse.Namespace) -> int:
 
 def _outcome(summary: "RerankSummary", args: argparse.Namespace) -> Iterator[str]:
     """Which strategies chose, how often at random, and how many answers are correct."""
-    for name, number in summary.num_chosen.items():
-        parameter = find_strategy(name).parameter_value(k=args.k, top_n=args.top_n)
-        yield f"{name} chose {counted(number, 'answer')}: {meaning(name, 0, parameter)}"
+    for selector, number in summary.num_chosen.items():
+        name, _, description = selector.partition(": ")
+        yield f"{name} chose {counted(number, 'answer')}: {description}"
+    if summary.num_withheld:
+        yield f"{counted(summary.num_withheld, 'answer')} withheld (--max-risk {args.max_risk:g})"
     if summary.num_tied:
         yield f"{counted(summary.num_tied, 'tie')} broken at random (--seed {args.seed})"
     if summary.num_abstained:
@@ -118,7 +113,8 @@ def _copy(source: Path, target: Path | None) -> None:
 def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "RerankSummary":
     """Write the selected answers to a file."""
     from quorum.api.sample_data import mixed_note, model_weights, tallied_rows, weighted_rows
-    from quorum.reranking.bulk import RerankOptions, rerank_file
+    from quorum.reranking.bulk import rerank_file
+    from quorum.reranking.row_selection import RerankOptions
     from quorum.samples import ReadCounts
     from quorum.samples.by_problem import first_problems
     from quorum.samples.read import placed_rows
@@ -142,9 +138,11 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
             strategy=args.strategy,
             k=args.k,
             top_n=args.top_n,
+            max_risk=args.max_risk,
             seed=args.seed,
             policy=policy(args),
             reranker=reranker,
+            uses_confidences=args.weights is None and options.score is None,
             **extraction(args),
         ),
         sources=files,
@@ -159,11 +157,6 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
         workers=args.workers,
         overwrite=args.overwrite or not all(path.is_file() for path in files),  # a pipe cannot be read again
     )
-    if reranker is not None and "score" in reranker.facts and not summary.has_scores:
-        say(
-            f"warning: {args.evaluator} learned from samples with scores, and these have none, which makes it less "
-            "accurate. Score them in the same way first: quorum score"
-        )
     if (note := mixed_note(tally)) is not None:
         say(note)
     return summary

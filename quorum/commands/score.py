@@ -1,6 +1,7 @@
 """`quorum score`: add an evaluator's scores to samples."""
 
 import argparse
+import re
 import shlex
 import sys
 from collections.abc import Mapping
@@ -26,8 +27,10 @@ from quorum.terminal import Progress, inert
 if TYPE_CHECKING:
     from quorum.evaluator.scored_files import ScoreTally
     from quorum.models import Evaluator
+    from quorum.models.options import Precision
     from quorum.samples.by_problem import StoredRows
 
+SCORE = "reward_model_score"
 DRIFT_PROBLEMS = 4  # scored again in fp32, one solution at a time
 EXAMPLES = ("quorum score samples.jsonl --evaluator runs/evaluator/model -o scored.jsonl",)
 
@@ -40,19 +43,32 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--precision",
         choices=("fp32", "bf16"),
-        help="bf16 is faster on GPUs; prints how far scores move (default: fp32)",
+        help="bf16 is faster on GPUs; prints how far scores move (default: bf16 on a GPU, fp32 on a CPU)",
     )
     parser.add_argument("--raw", action="store_true", help="write scores without calibration")
+    parser.add_argument(
+        "--column",
+        type=_column,
+        default=SCORE,
+        metavar="NAME",
+        help=f"field for the scores, such as prm_score, so that a reranker can combine several (default: {SCORE})",
+    )
     add_limit_argument(parser)
     add_read_arguments(parser)
     parser.add_argument("--quiet", action="store_true", help="hide progress")
     add_bulk_arguments(parser)
 
 
+def _column(name: str) -> str:
+    if name != SCORE and not re.fullmatch(r"[A-Za-z]\w*_score", name):
+        raise argparse.ArgumentTypeError(f"must be a name that ends in _score, such as prm_score; got {name!r}")
+    return name
+
+
 def run(args: argparse.Namespace) -> int:
     from quorum.api.sample_data import sample_files
     from quorum.evaluator.scored_files import rows_to_score
-    from quorum.loading.models import check_option, model_digest, precision_of
+    from quorum.loading.models import check_option, model_digest, scoring_precision
     from quorum.samples import ReadCounts, read_rows
     from quorum.samples.by_problem import StoredRows
 
@@ -63,7 +79,7 @@ def run(args: argparse.Namespace) -> int:
     check_not_read(files, output)
     settings = {
         "model_files": model_digest(args.evaluator, "evaluator"),
-        "precision": precision_of(args.evaluator, args.precision),
+        "precision": scoring_precision(args.evaluator, args.precision, device=args.device, output=output),
         "calibration": _calibration(args),
     }
     read = read_rows(files, options=read_options(args), counts=counts)
@@ -71,7 +87,7 @@ def run(args: argparse.Namespace) -> int:
         messages = _score(args, rows, output, settings=settings, part=part)
     if not args.quiet:
         print_counts(counts)
-    if part is None:
+    if part is None and args.column == SCORE:
         messages.append(f"Choose answers by score: quorum rerank {shlex.quote(str(output))}")
     for message in messages:
         print(inert(message), file=sys.stderr)
@@ -89,9 +105,16 @@ def _score(
     """Write the rows with their scores, and return what to tell about them."""
     from quorum.evaluator.reply_evaluator import writes_replies
     from quorum.evaluator.scored_files import rows_in_chunk, score_file
-    from quorum.loading.models import evaluator_notes
+    from quorum.loading.calibration import load_calibrations
+    from quorum.loading.models import evaluator_notes, fits_twice
+    from quorum.reranking.scoring import scores_alone
+    from quorum.reranking.selectors import cannot_score_alone
+    from quorum.reranking.stored_choice import RowScorer
 
-    evaluator = _evaluator(args)
+    evaluator = _evaluator(args, settings["precision"])
+    if args.column != SCORE and not scores_alone(evaluator):
+        raise cannot_score_alone("--column", evaluator)
+    scorer = RowScorer(evaluator, None if args.raw else load_calibrations(args.evaluator))
     progress = Progress(rows_in_chunk(evaluator, rows, part), "rows", doing="scoring", quiet=args.quiet)
     with opened_backend(args, model=args.evaluator) as backend, progress:
         tally = score_file(
@@ -99,6 +122,8 @@ def _score(
             rows,
             output,
             settings=settings,
+            scorer=scorer if scorer.adds_confidences else None,
+            column=args.column,
             overwrite=args.overwrite,
             backend=backend,
             chunk=part,
@@ -106,21 +131,25 @@ def _score(
             on_rows=None if uses_workers(args) else progress.add,
             on_batch=(lambda rows: progress.add(len(rows))) if uses_workers(args) else None,
         )
-    messages = [f"{output}: {_summary(tally, evaluator)}", *evaluator_notes(evaluator)]
-    if args.precision == "bf16" and tally is not None and not writes_replies(evaluator):
+    messages = [
+        f"{output}: {_summary(tally, evaluator)}",
+        *evaluator_notes(evaluator),
+        *(tally.caveats if tally else ()),
+    ]
+    if args.precision == "bf16" and tally is not None and not writes_replies(evaluator) and fits_twice(args.evaluator):
         messages.append(_drift(evaluator, rows, args))
     return messages
 
 
-def _evaluator(args: argparse.Namespace) -> "Evaluator":
+def _evaluator(args: argparse.Namespace, precision: "Precision | None") -> "Evaluator":
     from quorum.loading.models import engine_name, is_reranker, load_evaluator
 
     if not uses_workers(args) or is_reranker(args.evaluator):  # a reranker's file is small, so workers get all of it
-        return load_evaluator(args.evaluator, device=args.device, precision=args.precision, calibrated=not args.raw)
-    from quorum.loading.serving import WorkerEvaluator
+        return load_evaluator(args.evaluator, device=args.device, precision=precision, calibrated=not args.raw)
+    from quorum.loading.workers import WorkerEvaluator
 
     name = engine_name(args.evaluator, "evaluator")
-    return WorkerEvaluator(name, args.evaluator, args.device, args.precision, calibrated=not args.raw)
+    return WorkerEvaluator(name, args.evaluator, args.device, precision, calibrated=not args.raw)
 
 
 def _calibration(args: argparse.Namespace) -> dict[str, Any] | None:
@@ -152,7 +181,7 @@ def _drift(evaluator: "Evaluator", rows: "StoredRows", args: argparse.Namespace)
     from quorum.evaluator.scored_files import largest_drift
     from quorum.loading.models import load_evaluator
 
-    exact = load_evaluator(args.evaluator, device=args.device, calibrated=not args.raw)
+    exact = load_evaluator(args.evaluator, device=args.device, precision="fp32", calibrated=not args.raw)
     scores: list[float | None] = []
     reference: list[float | None] = []
     for row in rows.blocks(DRIFT_PROBLEMS)[0]:

@@ -7,43 +7,29 @@ import json
 import os
 import re
 import secrets
-from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorum.commands.options import ASKING_HELP, add_generator_argument, add_sampling_arguments
+from quorum.commands.options import add_solving_arguments, setting_overrides
 from quorum.errors import InputError
-from quorum.models.options import GeneratorOptions
 
 if TYPE_CHECKING:
     from quorum.server.settings import ServeSettings
 
 _LOCAL_PORT = re.compile(r"(?://|@)(?:127\.0\.0\.1|0\.0\.0\.0|localhost|\[::1?\]):(\d+)")
 EMBEDDED, NONE = "embedded", "none"
-SETTINGS = {  # option -> the setting that it changes
-    **{name: name for name in ("generator", "evaluator", "host", "port", "device")},
-    **{name: f"sampling.{name}" for name in GeneratorOptions.model_fields},
-    "n": "default_n",
-}
 EXAMPLES = (
     "quorum serve",
+    "quorum serve --config plan/serve.yaml",
     "quorum serve --generator http://127.0.0.1:8000 --port 8080",
 )
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--config", type=Path, metavar="FILE", help="YAML file of settings, see docs/serving.md")
-    add_generator_argument(parser, required=False)
-    parser.add_argument(
-        "--evaluator",
-        metavar="MODEL",
-        help=f"the same, or none for majority voting; {ASKING_HELP} (default: embedded with the embedded generator, "
-        "else none)",
-    )
+    add_solving_arguments(parser)
     parser.add_argument("--host", help="address to listen on (default: 127.0.0.1)")
     parser.add_argument(
         "--port", type=int, help="port to listen on; 0 picks a free one (default: 8000, or 8001 if the model is there)"
     )
-    add_sampling_arguments(parser, n=None, has_seed=False)
     parser.add_argument(
         "--set",
         action="append",
@@ -76,10 +62,28 @@ def run(args: argparse.Namespace) -> int:
     model_folder(models.generator, "generator")  # fail before the server starts
     if models.evaluator is not None:
         model_folder(models.evaluator, "evaluator")
+    _check_defaults(settings, models.evaluator)
     settings = settings.model_copy(update={"port": _port(settings)})
     history = SolveHistory.open(settings.history) if settings.history.enabled else None
     serve(create_app(settings, models, preload=models.modules, history=history), settings)
     return 0
+
+
+def _check_defaults(settings: "ServeSettings", evaluator: str | None) -> None:
+    """Refuse defaults with which every request would fail."""
+    from quorum.loading.calibration import before_loading, load_calibrations
+    from quorum.reranking.selectors import SelectorOptions, make_selector
+    from quorum.reranking.stopping import parse_rule
+
+    options = SelectorOptions(
+        strategy=settings.default_strategy,
+        k=settings.default_k,
+        top_n=settings.default_top_n,
+        max_risk=settings.default_max_risk,
+        calibrations=load_calibrations(evaluator),
+    )
+    stop = None if settings.default_stop is None else parse_rule(settings.default_stop)
+    make_selector(options, before_loading(evaluator), stop=stop, num_samples=settings.default_n)
 
 
 def _port(settings: "ServeSettings") -> int:
@@ -96,8 +100,8 @@ def _port(settings: "ServeSettings") -> int:
 
 
 def _overrides(args: argparse.Namespace) -> list[str]:
-    given = {setting: value for name, setting in SETTINGS.items() if (value := getattr(args, name)) is not None}
-    return [*(f"{setting}={json.dumps(value)}" for setting, value in given.items()), *args.overrides]
+    address = [f"{name}={json.dumps(value)}" for name in ("host", "port") if (value := getattr(args, name)) is not None]
+    return [*setting_overrides(args), *address, *args.overrides]
 
 
 def _new_key(name: str) -> str:

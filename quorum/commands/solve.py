@@ -8,22 +8,14 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import fields
 from functools import partial
 from itertools import islice
+from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, output_file
-from quorum.commands.options import (
-    ASKING_HELP,
-    add_generator_argument,
-    add_sampling_arguments,
-    add_size_arguments,
-    positive,
-    risk,
-    strategy,
-)
+from quorum.commands.options import SETTINGS, add_solving_arguments, positive, setting_overrides
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.reranking.naming import counted
-from quorum.reranking.strategies import STRATEGIES
 from quorum.terminal import inert
 
 PROBLEMS_AT_A_TIME = 16  # on a server
@@ -51,35 +43,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--overwrite", action="store_true", help="start over (default: resume an interrupted run with --input and -o)"
     )
-    add_generator_argument(parser, default="embedded", required=False)
-    parser.add_argument(
-        "--evaluator",
-        metavar="MODEL",
-        help=f"the same, or none for the majority vote; {ASKING_HELP} (default: embedded with the embedded generator, "
-        "otherwise none)",
-    )
-    add_sampling_arguments(parser, n=None)
-    group = parser.add_argument_group("choosing")
-    group.add_argument(
-        "--strategy",
-        type=strategy,
-        metavar="NAME",
-        help=f"how to choose the answer: {', '.join(STRATEGIES)} (default: w.rr.majk, or maj1 without an evaluator)",
-    )
-    add_size_arguments(group)
-    group.add_argument(
-        "--stop",
-        metavar="RULE",
-        help="stop sampling early: lossless, once further samples cannot change the answer; anytime:0.05 or "
-        "budget:0.05, once it is settled with an error of at most 5%%",
-    )
-    group.add_argument(
-        "--max-risk",
-        type=risk,
-        metavar="R",
-        help="withhold uncertain answers, so that at most a share R of the answers given is wrong, such as 0.1; needs "
-        "a calibrated evaluator",
-    )
+    add_solving_arguments(parser)
 
 
 def run(args: argparse.Namespace) -> int:
@@ -98,8 +62,12 @@ def run(args: argparse.Namespace) -> int:
     if args.input is not None:
         check_not_read([args.input], args.output)
     args.json = args.json or (args.output is not None and names_format(args.output) and not _began_as_text(args))
-    names = [field.name for field in fields(Solver) if field.init]
-    options = {name: value for name, value in vars(args).items() if name in names}
+    given = vars(args) if args.config is None else _configured(args)
+    options = {
+        field.name: field.default if given[field.name] is None else given[field.name]
+        for field in fields(Solver)
+        if field.init
+    }
     solver = Solver(**options)
     failures: list[str] = []
     if args.input is None:
@@ -115,6 +83,14 @@ def run(args: argparse.Namespace) -> int:
             name = args.output if args.json else args.output.with_suffix(".txt")
             output.finish(lambda file: write_table(lines, file, name=name), is_whole=not failures)
     return 1 if failures else 0
+
+
+def _configured(args: argparse.Namespace) -> dict[str, Any]:
+    """The options, and where they are not given, the settings of a server."""
+    from quorum.server.settings import load_settings
+
+    settings = load_settings(args.config, {}, ["open_to_all=true", *setting_overrides(args)])  # nothing listens here
+    return {name: attrgetter(setting)(settings) for name, setting in SETTINGS.items()}
 
 
 def _began_as_text(args: argparse.Namespace) -> bool:

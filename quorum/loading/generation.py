@@ -8,12 +8,13 @@ from typing import Any
 
 from quorum.config import check_recipe
 from quorum.errors import InputError
-from quorum.loading.models import EMBEDDED, REMOTE, VLLM, model_card, model_folder
+from quorum.loading.models import EMBEDDED, REMOTE, model_card, model_folder
 from quorum.models import Sampler, SamplingParams
 from quorum.models.model_folder import ModelCard, check_hub_model
 from quorum.models.names import members
 from quorum.models.options import GeneratorOptions, PromptOptions
 from quorum.models.prompts import SolutionPrompt
+from quorum.models.vllm_names import split_vllm
 from quorum.problems.templates import PROMPTS
 
 DEFAULTS = {"temperature": 0.6, "top_p": 0.95}  # if neither the user nor the model sets them
@@ -115,7 +116,7 @@ def _own_defaults(name: str) -> dict[str, float]:
     else:
         from transformers import GenerationConfig
 
-        name = name.removeprefix(VLLM)
+        name = split_vllm(name)[0]
         check_hub_model(name)
         try:
             found = GenerationConfig.from_pretrained(name).to_diff_dict()

@@ -1,64 +1,13 @@
-"""The models of servers and of worker processes, loaded where they run."""
+"""The models of a server, loaded in its engine process."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
-from functools import cache, partial
 from typing import Any
 
 from quorum.errors import explained_imports
-from quorum.loading.models import load_evaluator, load_generator
-from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
-from quorum.models.options import GeneratorOptions, Precision
+from quorum.models import Evaluator, Sampler
+from quorum.models.options import GeneratorOptions
 from quorum.server.engine import Models
-
-# A worker keeps the model that it has loaded.
-_generator = cache(load_generator)
-_evaluator = cache(load_evaluator)
-
-
-@dataclass(frozen=True, slots=True)
-class WorkerGenerator:
-    """A generator that each worker loads.
-
-    Attributes:
-        name: see `quorum.loading.models.engine_name`.
-        model, device, precision, chat: see `load_generator`.
-    """
-
-    name: str
-    model: str
-    device: str | None
-    precision: Precision | None
-    chat: bool | None
-
-    def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
-        generator = _generator(self.model, device=self.device, precision=self.precision, chat=self.chat)
-        return generator.sample(requests, params)
-
-
-@dataclass(frozen=True, slots=True)
-class WorkerEvaluator:
-    """An evaluator that each worker loads.
-
-    Attributes:
-        name: see `quorum.loading.models.engine_name`.
-        model, device, precision, calibrated: see `load_evaluator`.
-    """
-
-    name: str
-    model: str
-    device: str | None
-    precision: Precision | None
-    calibrated: bool
-
-    @property
-    def num_tokens(self) -> int:
-        """Unknown outside the workers."""
-        return 0
-
-    def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
-        evaluator = _evaluator(self.model, device=self.device, precision=self.precision, calibrated=self.calibrated)
-        return evaluator.score(problem, solutions)
 
 
 @dataclass(frozen=True)
@@ -78,23 +27,40 @@ class NamedModels:
 
     @explained_imports()
     def __call__(self) -> Models:
-        from quorum.loading.calibration import load_calibration, load_calibrations
+        from quorum.loading.calibration import load_calibrations
         from quorum.loading.generation import generation
-        from quorum.loading.models import evaluator_notes, is_remote, load_evaluator, load_generator, notices
+        from quorum.loading.models import (
+            check_option,
+            evaluator_notes,
+            is_remote,
+            load_evaluator,
+            load_generator,
+            notices,
+            precision_for,
+        )
 
+        precision = self.sampling.precision
+        check_option("--precision", precision, self.generator, self.evaluator)
         asked = generation(self.generator, self.sampling)
         sampler = load_generator(
-            self.generator, device=self.device, precision=self.sampling.precision, chat=self.sampling.chat
+            self.generator,
+            device=self.device,
+            precision=precision_for(self.generator, precision),
+            chat=self.sampling.chat,
         )
         evaluator = None
         if self.evaluator is not None:
-            evaluator = load_evaluator(self.evaluator, device=self.device, generator=sampler)
+            evaluator = load_evaluator(
+                self.evaluator,
+                device=self.device,
+                precision=precision_for(self.evaluator, precision),
+                generator=sampler,
+            )
         return Models(
             sampler=sampler,
             params=asked.params,
             prompt=asked.prompt,
             evaluator=evaluator,
-            calibrate=None if self.evaluator is None else partial(load_calibration, self.evaluator),
             calibrations=load_calibrations(self.evaluator),
             notices=(*notices(self.generator, self.evaluator, command="serve"), *evaluator_notes(evaluator)),
             shares_batches=not is_remote(self.generator),

@@ -1,5 +1,5 @@
 """What runs in the engine process, where models never block the event loop."""
 
-from quorum.server.engine.tasks import Event, Models
+from quorum.server.engine.jobs import Event, Models
 
 __all__ = ["Event", "Models"]

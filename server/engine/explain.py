@@ -14,9 +14,9 @@ from quorum.answers.policy import Policy
 from quorum.answers.statements import find_markers
 from quorum.reranking.naming import meaning, stem
 from quorum.reranking.report.page.formulas import Formulas, Marked, marked_segments
+from quorum.reranking.selector import tie_order
 from quorum.reranking.strategies import STRATEGIES, Cluster, build_clusters, choose
-from quorum.seeds import random_order
-from quorum.server.engine.tasks import Event, JobModels
+from quorum.server.engine.jobs import Event, JobModels
 from quorum.types import Candidate
 
 MAX_FORMS = 12  # spellings of one answer that are listed
@@ -91,7 +91,7 @@ def _strategies(
     if not candidates:
         return []
     first_sample = min(candidate.sample for candidate in candidates)
-    order = random_order(fields["seed"], fields["question"])  # as in `quorum.server.engine.tasks.solve`
+    order = tie_order(fields["seed"], fields["question"])  # as in `quorum.server.engine.tasks.solve`
     rows = []
     for name, strategy in STRATEGIES.items():
         found = choose(name, clusters, first_sample=first_sample, order=order, k=fields["k"], top_n=fields["top_n"])

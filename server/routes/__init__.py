@@ -4,14 +4,18 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator, AliasChoices, BaseModel, ConfigDict, Field, StringConstraints
 
-from quorum.reranking.strategies import STRATEGIES
+from quorum.errors import InputError
+from quorum.reranking.selector import selector_name, selector_names
+from quorum.reranking.stopping import LIVE_RULES, parse_rule
+from quorum.server.settings import MAX_TIMEOUT_S, NO_STOP, ServeSettings
 
 MAX_QUESTION = 8_000
 MAX_N = 256
 MAX_TOKENS = 262_144
 MAX_SEED = 2**53 - 1  # the largest integer that every JSON parser reads exactly
 MAX_CANDIDATES = 1_024
-MAX_TEXT = 32_000
+MAX_TEXT = 200_000  # about 64,000 tokens
+MAX_COLUMNS = 32
 MAX_ANSWER = 2_000
 
 
@@ -22,14 +26,23 @@ class Body(BaseModel):
 
 
 def _check_strategy(name: str) -> str:
-    if name not in STRATEGIES:
-        raise ValueError(f"Unknown strategy. Available: {', '.join(STRATEGIES)}")
-    return name
+    if name not in selector_names():
+        raise ValueError(f"Unknown strategy. Available: {', '.join(selector_names())}")
+    return selector_name(name)
+
+
+def _check_stop(rule: str) -> str:
+    try:
+        if len(rule) <= 16 and rule.isascii() and rule == "".join(rule.split()):
+            return rule if rule == NO_STOP else str(parse_rule(rule, among=LIVE_RULES))
+    except InputError:
+        pass  # its message repeats the client's text
+    raise ValueError("Must be none, lossless, anytime:0.05, budget:0.05, race or race:LEAD:SLOTS")
 
 
 def _list_strategies(schema: dict[str, Any]) -> None:
     """Add the names to the OpenAPI schema when it is built, so that registered strategies are included."""
-    schema["enum"] = list(STRATEGIES)
+    schema["enum"] = selector_names()
 
 
 QuestionText = Annotated[str, StringConstraints(min_length=1, max_length=MAX_QUESTION, pattern=r"\S")]
@@ -42,7 +55,35 @@ TopP = Annotated[float, Field(gt=0, le=1)]
 Seed = Annotated[int, Field(ge=0, le=MAX_SEED)]
 K = Annotated[int, Field(ge=1, le=256, description="Number of largest clusters that `rr.majk` and `w.rr.majk` keep.")]
 TopN = Annotated[int, Field(ge=1, le=256, description="Number of best-scored candidates that vote in `maj1.topn`.")]
+MaxRisk = Annotated[
+    float,
+    Field(
+        gt=0,
+        lt=1,
+        description="Withhold uncertain answers, so that at most this share of the answers given is wrong, such as "
+        "0.1. Needs a reranker or a calibrated evaluator, and cannot be combined with a stopping rule.",
+    ),
+]
+Stop = Annotated[
+    str,
+    AfterValidator(_check_stop),
+    Field(
+        description="Stop sampling early: `lossless` once further samples cannot change the answer; `anytime:0.05` "
+        "or `budget:0.05` once they would change it with a probability of at most 5%; `race` once one answer "
+        "leads, without a guarantee; `none` draws all. Default: the server's, usually `none`."
+    ),
+]
+Timeout = Annotated[float, Field(ge=0.1, le=MAX_TIMEOUT_S)]
 Text = Annotated[str, StringConstraints(max_length=MAX_TEXT)]
 Texts = Annotated[list[Text], Field(min_length=1, max_length=MAX_CANDIDATES)]
 Answer = Annotated[str, StringConstraints(max_length=MAX_ANSWER)]
 Score = Annotated[float, Field(ge=0, le=1)]
+
+
+def choice_fields(body: BaseModel, settings: ServeSettings) -> dict[str, Any]:
+    """How a request wants its answer chosen; what it does not say comes from the settings."""
+    given = {
+        name: getattr(body, name) if name in body.model_fields_set else None
+        for name in ("strategy", "k", "top_n", "max_risk")
+    }
+    return {name: getattr(settings, f"default_{name}") if value is None else value for name, value in given.items()}

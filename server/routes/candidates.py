@@ -1,8 +1,8 @@
 """For solutions that the client has: `/v1/rerank` chooses one; `/v1/score`, `/get_reward` and `/verify` score them."""
 
 import re
-from collections.abc import Sequence
-from typing import Annotated, Any, Self
+from collections.abc import Mapping
+from typing import Annotated, Any, Literal, Self
 
 import fastapi
 from fastapi import APIRouter
@@ -13,24 +13,29 @@ from starlette.responses import Response
 
 from quorum.models.prompts import solution_prompt
 from quorum.problems.templates import question_in
-from quorum.reranking.solver import DEFAULT_STRATEGY
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, VOTE
+from quorum.reranking.selector import candidate_set
+from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES
 from quorum.samples.chat import bare_solution, question_text, split_reply
-from quorum.server.engine.tasks import choose_candidate
+from quorum.samples.rows import Row
+from quorum.server.engine.candidates import rerank_response
+from quorum.server.engine.jobs import selector_options
 from quorum.server.middleware import JsonRoute
 from quorum.server.openapi import MODEL_ERRORS, responses
 from quorum.server.routes import (
     MAX_CANDIDATES,
+    MAX_COLUMNS,
     QUESTION_NAMES,
     Answer,
     Body,
     K,
+    MaxRisk,
     QuestionText,
     Score,
     StrategyName,
     Text,
     Texts,
     TopN,
+    choice_fields,
 )
 from quorum.server.service import Service, json_response, service_of
 from quorum.types import Candidate
@@ -38,6 +43,7 @@ from quorum.types import Candidate
 # A few numbers are compared at once. More answers take time, others may be hostile: both go to another process.
 MAX_AT_ONCE = 64
 _NUMBER = re.compile(r"-?\d{1,15}(\.\d{1,9})?")
+ColumnName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][\w.:/ -]{0,63}$")]
 router = APIRouter(route_class=JsonRoute)
 
 
@@ -47,12 +53,27 @@ class CandidateBody(Body):
     text: Text | None = None
     answer: Answer | None = None
     score: Score | None = Field(None, description="Probability that the candidate is correct.")
+    scores: Annotated[dict[ColumnName, float], Field(max_length=MAX_COLUMNS)] | None = Field(
+        None, description="Further scores by the name of their column, for a reranker that learned from them."
+    )
+    model: Annotated[str, StringConstraints(max_length=256)] | None = None
+    reasoning: Text | None = None
+    finish_reason: Literal["stop", "length"] | None = None
+    num_generated_tokens: Annotated[int, Field(ge=0, le=2**31)] | None = None
+    mean_token_prob: Score | None = None
+    tail_token_prob: Score | None = None
 
     @model_validator(mode="after")
     def _check(self) -> Self:
         if self.text is None and self.answer is None:
             raise ValueError("A candidate needs `text` or `answer`.")
         return self
+
+    def as_row(self) -> dict[str, Any]:
+        """The same in the fields of a sample row."""
+        columns = {name: value for name, value in (self.scores or {}).items() if name not in Row.model_fields}
+        named = {"generation": self.text, "predicted_answer": self.answer, "reward_model_score": self.score}
+        return {**columns, **self.model_dump(exclude={"text", "answer", "score", "scores"}, exclude_none=True), **named}
 
 
 class RerankRequest(Body):
@@ -61,12 +82,15 @@ class RerankRequest(Body):
     question: QuestionText | None = Field(
         None,
         validation_alias=QUESTION_NAMES,
-        description="Only needed if the evaluator scores the candidates. May also be called `problem`.",
+        description="Needed for the server's evaluator or reranker. May also be called `problem`.",
     )
     candidates: Annotated[list[CandidateBody], Field(min_length=1, max_length=MAX_CANDIDATES)]
-    strategy: StrategyName | None = Field(None, description="Default: `w.rr.majk`, or `maj1` if there are no scores.")
+    strategy: StrategyName | None = Field(
+        None, description="Default: a reranker's most probable answer, else `w.rr.majk`, or `maj1` without scores."
+    )
     k: K = DEFAULT_K
     top_n: TopN = DEFAULT_TOP_N
+    max_risk: MaxRisk | None = None
 
     @model_validator(mode="after")
     def _check(self) -> Self:
@@ -74,6 +98,20 @@ class RerankRequest(Body):
         if num_scores not in (0, len(self.candidates)):
             raise ValueError("Give every candidate a score, or none of them.")
         return self
+
+    @property
+    def has_scores(self) -> bool:
+        return self.candidates[0].score is not None
+
+    def suits(self, selector: Mapping[str, Any]) -> bool:
+        """Whether the server's evaluator takes part; see `EngineProcess.selector`.
+
+        It does if it gets what it needs. The client's scores replace its own, but a reranker still chooses.
+        """
+        has_texts = self.question is not None and all(candidate.text is not None for candidate in self.candidates)
+        if selector["is_own"] and self.strategy in (None, selector["name"]):
+            return has_texts or not selector["texts"]
+        return has_texts and not self.has_scores
 
 
 class TeiRerankRequest(Body):
@@ -103,9 +141,9 @@ AnyRerankRequest = Annotated[
 async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Body()]) -> Response:
     """Groups candidates by equivalent answers and chooses one by votes and scores.
 
-    Each candidate has a `text`, from which the answer is extracted, or an `answer`. If the strategy needs scores and
-    the candidates have none, the evaluator scores their texts; this requires `question`. `index` is the chosen
-    candidate.
+    Each candidate has a `text`, from which the answer is extracted, or an `answer`. With `question` and all texts,
+    the server chooses as `/v1/solve` would among the same samples: its evaluator scores them unless they have scores,
+    or its reranker chooses. `index` is the chosen candidate.
 
     Also accepts the format of Hugging Face's text-embeddings-inference (`query` and `texts`) and then returns
     `[{"index": 1, "score": 0.97}, ...]`, best first.
@@ -113,33 +151,31 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
     service = service_of(request)
     if isinstance(body, TeiRerankRequest):
         return await _sort_by_score(service, request, body)
-    has_scores = body.candidates[0].score is not None
-    if body.strategy is None and not has_scores:
+    if body.question is not None or (body.strategy is None and not body.has_scores):
         await service.first_load()
-    can_score = service.engine.models.get("evaluator") is not None and body.question is not None
-    strategy = body.strategy or (DEFAULT_STRATEGY if has_scores or can_score else VOTE)
-    options: dict[str, Any] = {"strategy": strategy, "k": body.k, "top_n": body.top_n}
-    needs_evaluator = STRATEGIES[strategy].needs_scores and not has_scores
-    if not needs_evaluator and _is_quick(body.candidates):
-        candidates = [Candidate(i, c.answer, c.score) for i, c in enumerate(body.candidates)]
-        return json_response(choose_candidate(candidates, **options))
-    given = [candidate.model_dump() for candidate in body.candidates]
-    extra: dict[str, Any] = {}
-    if needs_evaluator:
-        texts = [candidate.text for candidate in body.candidates if candidate.text is not None]
-        if body.question is None or len(texts) < len(given):
-            raise HTTPException(
-                422,
-                f"The strategy {strategy} needs scores. Send a score for each candidate, or `question` and each text.",
-            )
-        scored = await service.score(request, [{"question": body.question, "solutions": texts}])
-        given = [{**candidate, "score": score} for candidate, score in zip(given, scored["scores"], strict=True)]
-        extra = {"usage": scored["usage"], "models": {"evaluator": scored["model"]}}
-    return json_response({**await service.process_text(request, "rerank", {**options, "candidates": given}), **extra})
+    fields = {**choice_fields(body, service.settings), "question": body.question}
+    texts = [(candidate.text or "") + (candidate.reasoning or "") for candidate in body.candidates]
+    if service.engine.models.get("evaluator") is not None and body.suits(service.engine.selector):
+        fields["rows"] = [candidate.as_row() for candidate in body.candidates]
+        return json_response(await service.evaluate(request, "rerank", fields, texts=texts))
+    fields |= {"strategy": body.strategy, "max_risk": body.max_risk}  # the server's defaults are for its evaluator
+    if not body.has_scores and body.strategy in STRATEGIES and STRATEGIES[body.strategy].needs_scores:
+        raise HTTPException(
+            422,
+            f"The strategy {body.strategy} needs scores. Send a score for each candidate, or `question` and each text "
+            "to a server with an evaluator.",
+        )
+    if _is_quick(body):
+        samples = candidate_set("", [Candidate(i, c.answer, c.score) for i, c in enumerate(body.candidates)])
+        return json_response(rerank_response(samples, selector_options(fields, None)))
+    fields["rows"] = [candidate.as_row() for candidate in body.candidates]
+    return json_response(await service.process_text(request, "rerank", fields, texts=texts))
 
 
-def _is_quick(candidates: Sequence[CandidateBody]) -> bool:
-    return len(candidates) <= MAX_AT_ONCE and all(c.answer and _NUMBER.fullmatch(c.answer) for c in candidates)
+def _is_quick(body: RerankRequest) -> bool:
+    if len(body.candidates) > MAX_AT_ONCE or body.strategy not in (None, *STRATEGIES) or body.max_risk is not None:
+        return False
+    return body.question is None and all(c.answer and _NUMBER.fullmatch(c.answer) for c in body.candidates)
 
 
 async def _sort_by_score(service: Service, request: Request, body: TeiRerankRequest) -> Response:

@@ -16,20 +16,23 @@ from starlette.responses import Response
 
 from quorum.errors import QuorumError
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
-from quorum.server.admission import context_of
 from quorum.server.connection import KEEP_ALIVE, EventStream, unless_disconnected
 from quorum.server.middleware import JsonRoute
 from quorum.server.openapi import MODEL_ERRORS, responses
+from quorum.server.request_context import context_of
 from quorum.server.routes import (
     MAX_QUESTION,
     Body,
     K,
+    MaxRisk,
     MaxTokens,
     NumSamples,
     Seed,
+    Stop,
     StrategyName,
     Temperature,
     Text,
+    Timeout,
     TopN,
     TopP,
 )
@@ -39,7 +42,20 @@ from quorum.server.service import json_response, service_of
 MODEL = "quorum"
 MAX_MESSAGES = 256
 CHUNK = 200  # characters per part of a stream
-_EXTRA = ("id", "answer", "confidence", "confidence_kind", "abstained", "strategy", "clusters", "notes", "degraded")
+_EXTRA = (
+    "id",
+    "answer",
+    "confidence",
+    "confidence_kind",
+    "abstained",
+    "strategy",
+    "clusters",
+    "notes",
+    "degraded",
+    "stopped",
+    "usage",
+)
+_PASSED_ON = ("strategy", "k", "top_n", "max_risk", "timeout_s")
 router = APIRouter(route_class=JsonRoute, tags=["OpenAI"])
 
 Zero = Annotated[float, Field(ge=0, le=0)]
@@ -77,7 +93,7 @@ class ChatRequest(Body):
     """A conversation. The last user message is answered.
 
     Options that would change the text in ways the server does not support (`tools`, `stop`, `logit_bias`, ...) are
-    refused. Penalties must be 0.
+    refused. Penalties must be 0. `stop_rule` is the `stop` of `/v1/solve`.
     """
 
     model: Annotated[str, StringConstraints(max_length=256)] = Field(description="Any name.")
@@ -100,6 +116,9 @@ class ChatRequest(Body):
     strategy: StrategyName | None = None
     k: K = DEFAULT_K
     top_n: TopN = DEFAULT_TOP_N
+    max_risk: MaxRisk | None = None
+    stop_rule: Stop | None = None
+    timeout_s: Timeout | None = None
 
     @model_validator(mode="after")
     def _check(self) -> Self:
@@ -140,10 +159,11 @@ class ChatRequest(Body):
             "top_p": self.top_p,
             "max_tokens": self.max_completion_tokens or self.max_tokens,
             "seed": self.seed,
-            "strategy": self.strategy,
+            "stop": self.stop_rule,
+            **{name: getattr(self, name) for name in self.model_fields_set.intersection(_PASSED_ON)},
         }
         given = {name: value for name, value in given.items() if value is not None}
-        return SolveRequest(question=self.question, k=self.k, top_n=self.top_n, stream=bool(self.stream), **given)
+        return SolveRequest(question=self.question, stream=bool(self.stream), **given)
 
 
 @router.post(
@@ -157,7 +177,7 @@ async def chat(request: Request, body: ChatRequest) -> Response:
     - The response has one choice. `n` is the number of solutions sampled for it.
     - `usage` counts all samples. `quorum` has the answer, its confidence and the clusters.
     - If no answer is given, `content` is null and `refusal` says why.
-    - A stream sends keep-alives until the answer is chosen, then the chosen solution.
+    - A stream sends keep-alives until the answer is chosen, then the chosen solution. Its last part has `quorum`.
     """
     await service_of(request).first_load()
     run = QuestionRun(service_of(request), context_of(request), body.as_solve_request(), earlier=body.earlier)
@@ -216,7 +236,7 @@ async def _stream(run: QuestionRun, *, include_usage: bool) -> AsyncGenerator[by
         yield _chunk(head, {"content": text[start : start + CHUNK]})
     if answer["reason"]:
         yield _chunk(head, {"refusal": answer["reason"]})
-    yield _chunk(head, {}, finish_reason="stop")
+    yield _chunk({**head, "quorum": {name: answer[name] for name in _EXTRA}}, {}, finish_reason="stop")
     if include_usage:
         yield _data({**head, "choices": [], "usage": _usage(answer)})
     yield b"data: [DONE]\n\n"

@@ -13,16 +13,19 @@ from starlette.responses import HTMLResponse, Response
 from starlette.staticfiles import StaticFiles
 
 from quorum.errors import Unavailable
+from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES
-from quorum.server.admission import context_of
 from quorum.server.errors import retry_later
 from quorum.server.history import CURSOR, PageCursor, SolveHistory
 from quorum.server.middleware import JsonRoute
 from quorum.server.openapi import BODY_ERRORS, responses
-from quorum.server.routes import MAX_N, MAX_QUESTION, Answer, Body, K, Score, Seed, Text, TopN
+from quorum.server.request_context import context_of
+from quorum.server.routes import MAX_N, MAX_QUESTION, Answer, Body, K, Score, Seed, TopN
 from quorum.server.service import json_response, service_of
+from quorum.server.settings import NO_STOP
 
 MAX_TEXTS = 64
+MAX_EXPLAINED = 32_000  # characters; the page shows longer solutions without formulas
 VIEWER = "viewer.html"
 _POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; frame-src 'self'; "
@@ -54,10 +57,14 @@ PAGE = PageFiles(directory=str(_FOLDER))
 @router.head("/", include_in_schema=False)
 @router.get("/", include_in_schema=False)
 async def index(request: Request) -> Response:
-    """The page, with all strategies in its menu and the server's number of samples."""
-    options = "\n".join(f"<option>{escape(name)}</option>" for name in STRATEGIES)
+    """The page, with all strategies in its menu and the server's defaults."""
+    options = "\n".join(f"<option>{escape(name)}</option>" for name in (*STRATEGIES, *SELECTORS))
     text = (_FOLDER / "index.html").read_text(encoding="utf-8").replace("<!-- strategies -->", options)
-    text = text.replace("{default_n}", str(service_of(request).default_n))
+    service = service_of(request)
+    text = text.replace("{default_n}", str(service.default_n))
+    for name in ("default_k", "default_top_n", "default_seed"):
+        text = text.replace(f"{{{name}}}", str(getattr(service.settings, name)))
+    text = text.replace("{default_stop}", service.settings.default_stop or NO_STOP)
     return HTMLResponse(text, headers={"content-security-policy": _POLICY, "cache-control": "no-cache"})
 
 
@@ -119,7 +126,7 @@ class ExplainedText(Body):
     """A solution, and the answer to highlight in it."""
 
     sample: Sample
-    generation: Text
+    generation: Annotated[str, Field(max_length=MAX_EXPLAINED)]
     answer: Answer | None
 
 

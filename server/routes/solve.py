@@ -3,52 +3,52 @@
 import hashlib
 import json
 import math
-import re
 import time
 from collections.abc import AsyncGenerator, Mapping, Sequence
 from contextlib import aclosing, suppress
-from typing import Annotated, Any, Self
+from typing import Any, Self
 
 from fastapi import APIRouter
-from pydantic import AfterValidator, Field, model_validator
+from pydantic import Field, model_validator
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
 from quorum.errors import QuorumError
+from quorum.reranking.stopping.rules import DEFAULT_SLOTS
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
-from quorum.server.admission import RequestContext, context_of
 from quorum.server.connection import KEEP_ALIVE, EventStream, event_bytes, unless_disconnected
+from quorum.server.defaults import sample_size, solve_timeout_s
 from quorum.server.engine import Event
 from quorum.server.engine.tasks import REMEDY
+from quorum.server.engine_process import TimeLimit, next_event
 from quorum.server.errors import INTERNAL_ERROR, problem
 from quorum.server.history import SolveRecord
 from quorum.server.middleware import JsonRoute
 from quorum.server.openapi import MODEL_ERRORS, responses
+from quorum.server.request_context import RequestContext, context_of
 from quorum.server.routes import (
     QUESTION_NAMES,
     Body,
     K,
+    MaxRisk,
     MaxTokens,
     NumSamples,
     QuestionText,
     Seed,
+    Stop,
     StrategyName,
     Temperature,
+    Timeout,
     TopN,
     TopP,
+    choice_fields,
 )
-from quorum.server.service import Service, TimeLimit, json_response, next_event, service_of
+from quorum.server.service import Service, json_response, service_of
+from quorum.server.settings import NO_STOP, ServeSettings
 
 LONGEST_CHOICE_S = 1.0  # of a request's time limit, for choosing from the samples that arrived
-STOP_RULE = r"^(lossless|(anytime|budget):0\.(?!0+$)\d{1,4})$"
 router = APIRouter(route_class=JsonRoute, tags=["Solve"])
-
-
-def _check_stop(rule: str) -> str:
-    if not re.fullmatch(STOP_RULE, rule):
-        raise ValueError("Must be lossless, anytime:0.05 or budget:0.05, with a number of up to 4 decimals")
-    return rule
 
 
 class SolveRequest(Body):
@@ -58,7 +58,8 @@ class SolveRequest(Body):
     n: NumSamples | None = Field(None, description="Number of solutions to sample. Default: the server's, usually 32.")
     strategy: StrategyName | None = Field(
         None,
-        description="How to choose the answer. Default: `w.rr.majk`, or `maj1` (majority vote) without an evaluator.",
+        description="How to choose the answer. Default: the server's, usually a reranker's most probable answer, "
+        "`w.rr.majk` with another evaluator, and `maj1` (majority vote) without one.",
     )
     k: K = DEFAULT_K
     top_n: TopN = DEFAULT_TOP_N
@@ -68,26 +69,18 @@ class SolveRequest(Body):
     top_p: TopP | None = Field(None, description="Default: the model's, usually 0.95.")
     max_tokens: MaxTokens | None = Field(
         None,
-        description="Maximum length of each solution. Default: 512, 2,048 for a chat model, and as much as the server "
-        "allows for a reasoning model.",
+        description="Maximum length of each solution. Default: 512, 2,048 for a chat model, and 32,768 "
+        "for a reasoning model.",
     )
     seed: Seed = 0
-    timeout_s: Annotated[float, Field(ge=0.1, le=600)] | None = Field(
+    timeout_s: Timeout | None = Field(
         None,
         description="Time limit in seconds. The answer then comes from the samples that arrived, and `notes` says so; "
-        "without any, the request fails with 504. Default: the server's, usually 60, and none for a stream.",
+        "without any, the request fails with 504. Default: the server's, usually 60 and more for a reasoning model, "
+        "and none for a stream.",
     )
-    max_risk: Annotated[float, Field(gt=0, lt=1)] | None = Field(
-        None,
-        description="Withhold uncertain answers, so that at most this share of the answers given is wrong, such as "
-        "0.1. Needs a calibrated evaluator, and cannot be combined with `stop`.",
-    )
-    stop: Annotated[str, AfterValidator(_check_stop)] | None = Field(
-        None,
-        description="Stop sampling early: `lossless` once further samples cannot change the answer, `anytime:0.05` or "
-        "`budget:0.05` once they would change it with a probability of at most 5%.",
-        json_schema_extra={"pattern": STOP_RULE},
-    )
+    max_risk: MaxRisk | None = None
+    stop: Stop | None = None
     return_candidates: bool = Field(False, description="Include every sampled solution in the response.")
     stream: bool = Field(False, description="Send server-sent events instead of a single JSON object.")
 
@@ -99,18 +92,24 @@ class SolveRequest(Body):
             raise ValueError("`temperature` must be 0 or at least 0.01.")
         return self
 
-    def settings(self, default_n: int, sampling: Mapping[str, Any], *, max_tokens: int) -> dict[str, Any]:
-        """Everything but the question that determines the answer.
+    def settings(self, server: ServeSettings, model: Mapping[str, Any]) -> tuple[dict[str, Any], str | None]:
+        """Everything but the question that determines the answer, and a note if it differs from what was asked.
 
         Args:
-            sampling: the model's temperature, top_p and max_tokens, for what the request does not set.
-            max_tokens: limit on the total length of all samples, if the request does not set `max_tokens`.
+            server, model: the defaults; see `sample_size`.
         """
-        names = ("strategy", "k", "top_n", "temperature", "top_p", "max_tokens", "seed", "max_risk", "stop")
-        found = {"n": self.n or default_n, **{name: getattr(self, name) for name in names}}
-        share = max(1, max_tokens // found["n"])
-        defaults = {**sampling, "max_tokens": min(sampling["max_tokens"] or share, share)}
-        return {name: defaults.get(name) if value is None else value for name, value in found.items()}
+        size = sample_size(server, model, n=self.n, max_tokens=self.max_tokens)
+        stop = self.stop or (server.default_stop if self.max_risk is None else None)
+        found = {
+            "n": size.n,
+            **choice_fields(self, server),
+            "temperature": model["temperature"] if self.temperature is None else self.temperature,
+            "top_p": self.top_p or model["top_p"],
+            "max_tokens": size.max_tokens,
+            "seed": self.seed if "seed" in self.model_fields_set else server.default_seed,
+            "stop": None if stop == NO_STOP else stop,
+        }
+        return found, size.note
 
 
 class QuestionRun:
@@ -129,11 +128,15 @@ class QuestionRun:
         earlier: Sequence[tuple[str, str]] = (),
     ) -> None:
         self.service, self.context, self.question, self._earlier = service, context, body.question, earlier
-        self.settings = body.settings(
-            service.default_n, service.engine.sampling, max_tokens=service.settings.max_request_tokens
+        self.settings, self._note = body.settings(service.settings, service.engine.sampling)
+        timeout_s = body.timeout_s or solve_timeout_s(
+            service.settings,
+            service.engine.sampling,
+            max_tokens=self.settings["max_tokens"],
+            rounds=1 if self.settings["stop"] is None else math.ceil(self.settings["n"] / DEFAULT_SLOTS),
         )
-        self._limit_s = body.timeout_s or (math.inf if body.stream else service.settings.timeout_s)
-        self._start_by = context.started + (body.timeout_s or service.settings.timeout_s)
+        self._limit_s = math.inf if body.stream and body.timeout_s is None else timeout_s
+        self._start_by = context.started + timeout_s
         context.log_fields |= {name: self.settings[name] for name in ("n", "max_tokens", "strategy")}
         if service.settings.log_questions:
             context.log_fields["question"] = self.question
@@ -157,7 +160,7 @@ class QuestionRun:
         """
         key = cache_key(
             owner=self.context.caller.name, question=self.question, earlier=self._earlier, settings=self.settings,
-            models=self.service.engine.models,
+            models=self.service.engine.models, note=self._note,
         )  # fmt: skip
         cached = self.service.cache.get(key)
         if cached is not None:
@@ -205,18 +208,18 @@ class QuestionRun:
         Raises:
             TimeLimit: there are none, or the risk of an answer was limited, which takes all samples and their scores.
         """
-        samples = [fields for event, fields in seen if event == "candidate"]
+        cancelled = {fields["sample"] for event, fields in seen if event == "cancelled"}
+        samples = [fields for event, fields in seen if event == "candidate" and fields["sample"] not in cancelled]
         if all(fields["finish_reason"] == "error" for fields in samples) or self.settings["max_risk"] is not None:
             raise TimeLimit(f"There was no answer within {self._limit_s:g} seconds. {REMEDY}")
         fields = {"question": self.question, "earlier": self._earlier, **self.settings, **self.service.engine.models}
-        solved = await self.service.text_result(
-            "solve_in_time", {**fields, "samples": samples, "limit_s": self._limit_s}
-        )
+        solved = await self.service.choose_in_time({**fields, "samples": samples, "limit_s": self._limit_s})
         return {**solved, "timings": {**solved["timings"], "generate_s": time.monotonic() - self.context.started}}
 
     def _record(self, solved: dict[str, Any]) -> dict[str, Any]:
         """Add the answer to metrics, log and history; return it with its ID."""
         self._measure(solved)
+        solved = {**solved, "notes": [*solved["notes"], self._note]} if self._note else solved
         self.context.log_fields |= {**solved["timings"], **solved["usage"]}
         record = SolveRecord(
             owner=self.context.caller.name,
@@ -275,8 +278,9 @@ async def solve(request: Request, body: SolveRequest) -> Response:
     - `degraded` means that something failed and the answer was chosen without it; see `notes`.
 
     With `stream`, the response is a stream of server-sent events: `candidate` for each sample, `vote` once all are
-    there, `score` for each scored sample, and `done` with the full answer (or `error` with a problem document). Closing
-    the connection cancels the work.
+    there, `score` for each scored sample, and `done` with the full answer (or `error` with a problem document). A
+    stopping rule adds `running` for the samples that start, `standing` with the lead in a race, and `cancelled` for
+    each sample that does not count. Closing the connection cancels the work.
     """
     await service_of(request).first_load()
     run = QuestionRun(service_of(request), context_of(request), body)

@@ -71,7 +71,7 @@ def test_errors() -> None:
     with pytest.raises(quorum.InputError, match=r"unknown strategy 'maj'\. Did you mean maj1\?"):
         quorum.solve(QUESTION, generator=GENERATOR, strategy="maj")
     judge = comparisons(GENERATOR)
-    with pytest.raises(quorum.InputError, match="--stop cannot be combined with compare:scripted generator"):
+    with pytest.raises(quorum.InputError, match="--stop needs a score for each solution alone"):
         quorum.Solver(GENERATOR, judge, stop="lossless").solve(QUESTION)
     with pytest.raises(quorum.InputError, match="cannot be combined"):
         quorum.Solver(GENERATOR, EVALUATOR, stop="lossless", max_risk=0.1).solve(QUESTION)

@@ -6,7 +6,7 @@ import hashlib
 import pytest
 from starlette.exceptions import HTTPException
 
-from quorum.server.admission import ApiKeys, Caller
+from quorum.server.api_keys import ApiKeys, Caller
 from quorum.server.settings import KeySettings, ServeSettings
 
 
@@ -72,7 +72,7 @@ def test_refuses_other_host_names_without_keys(host: bytes) -> None:
 
 def test_a_token_budget_refills_over_time(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = [100.0]
-    monkeypatch.setattr("quorum.server.admission.time.monotonic", lambda: clock[0])
+    monkeypatch.setattr("quorum.server.api_keys.time.monotonic", lambda: clock[0])
     caller = Caller(key("ann", "x", tokens_per_minute=600))
     with caller.spending(500):
         pass
@@ -88,7 +88,7 @@ def test_a_token_budget_refills_over_time(monkeypatch: pytest.MonkeyPatch) -> No
 
 
 def test_returns_tokens_after_a_503(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("quorum.server.admission.time.monotonic", lambda: 100.0)
+    monkeypatch.setattr("quorum.server.api_keys.time.monotonic", lambda: 100.0)
     caller = Caller(key("ann", "x", tokens_per_minute=600))
     with pytest.raises(HTTPException), caller.spending(600):
         raise HTTPException(503, "busy")

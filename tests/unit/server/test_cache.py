@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from quorum.server.cache import Cache
 from quorum.server.routes.solve import cache_key
-from quorum.server.service import Cache
 
 
 def test_evicts_the_least_recently_used_entry() -> None:

@@ -11,7 +11,7 @@ from quorum.answers import extract_answer
 from quorum.reranking.report.page.formulas import Formulas
 from quorum.reranking.strategies import STRATEGIES
 from quorum.server.engine.explain import MAX_FORMS, answer_span, explain, highlight_answer, why_equal
-from quorum.server.engine.tasks import Job, JobModels
+from quorum.server.engine.jobs import Job, JobModels
 from quorum.server.routes.page import ExplainRequest
 
 

@@ -9,9 +9,9 @@ import pytest
 from pydantic import ValidationError
 from starlette.exceptions import HTTPException
 
-from quorum.server.admission import RequestContext
 from quorum.server.app import create_app
 from quorum.server.errors import error_response, retry_later
+from quorum.server.request_context import RequestContext
 from quorum.server.routes.candidates import RerankRequest, ScoreRequest
 from quorum.server.routes.chat import ChatRequest
 from quorum.server.routes.solve import SolveRequest
@@ -121,7 +121,7 @@ def test_openai_clients_learn_which_option_is_not_supported() -> None:
     )
 
 
-@pytest.mark.parametrize("rule", ["often", "lossless\\n", "anytime:1", "budget:0.00001", "share:0.75"])
+@pytest.mark.parametrize("rule", ["often", "lossless\\n", "anytime:1", "race:0", "share:0.75"])
 def test_an_invalid_stop_rule_gets_examples(rule: str) -> None:
     (error,) = invalid_fields(post(f'{{"question": "x", "stop": "{rule}"}}'.encode()))
     assert error["pointer"] == "/stop"
@@ -233,11 +233,3 @@ def test_only_safe_request_ids_are_kept(sent: bytes, is_kept: bool) -> None:
 )
 def test_only_valid_traces_are_kept(sent: bytes, is_kept: bool) -> None:
     assert (RequestContext.from_headers({b"traceparent": sent}).trace_id is not None) == is_kept
-
-
-def test_the_model_decides_what_a_request_leaves_open() -> None:
-    sampling = {"temperature": 0.7, "top_p": 0.8, "max_tokens": 2048}
-    found = SolveRequest(question="x", top_p=0.5).settings(32, sampling, max_tokens=262_144)
-    assert (found["temperature"], found["top_p"], found["max_tokens"]) == (0.7, 0.5, 2048)
-    reasons = SolveRequest(question="x").settings(32, {**sampling, "max_tokens": None}, max_tokens=262_144)
-    assert reasons["max_tokens"] == 8192  # what the limit on n x max_tokens allows

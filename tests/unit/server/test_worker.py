@@ -9,13 +9,14 @@ import pytest
 
 from quorum.evaluator.asking import NUM_VERDICTS, written_verdicts
 from quorum.models.scripted import ScriptedEngine
-from quorum.reranking.choice import Calibration
+from quorum.reranking.strategy_selector import Calibration
 from quorum.server.engine import Models
 from quorum.server.engine.worker import Sender, Worker
 from quorum.server.routes.solve import SolveRequest
+from quorum.server.settings import ServeSettings
 from tests.processes import HANGS_S
 
-SAMPLING = {"temperature": 0.6, "top_p": 0.95, "max_tokens": 16}
+SAMPLING = {"temperature": 0.6, "top_p": 0.95, "max_tokens": 16, "n": 4, "reasons": False}
 
 
 class Recorder(Sender):
@@ -50,10 +51,10 @@ def solve(request: SolveRequest, **sampling: float) -> tuple[str, dict[str, Any]
     models = Models(
         sampler=ScriptedEngine(lambda _prompt, _seed: "#### 2"),
         evaluator=evaluator,
-        calibrate=lambda **_: Calibration(confidence=lambda _: 0.5),
+        calibrations={"w.rr.majk": Calibration(4, 8, lambda _: 0.5, {})},
     )
     recorder = Recorder()
-    settings = request.settings(4, {**SAMPLING, **sampling}, max_tokens=1024)
+    settings, _ = request.settings(ServeSettings(), {**SAMPLING, **sampling})
     fields = {"question": request.question, "earlier": [], **settings}
     Worker(models, recorder).handle({"job": 1, "task": "solve", "fields": fields})
     while True:
@@ -85,8 +86,8 @@ def test_jobs_reuse_threads() -> None:
     """Each new thread that compares numbers would cost memory for good."""
     recorder = Recorder()
     worker = Worker(Models(), recorder)
-    candidates = [{"text": None, "answer": rf"\frac{{{i}}}{{7}}", "score": None} for i in range(4)]
-    fields = {"candidates": candidates, "strategy": "maj1", "k": 2, "top_n": 5}
+    rows = [{"predicted_answer": rf"\frac{{{i}}}{{7}}"} for i in range(4)]
+    fields = {"question": None, "rows": rows, "max_risk": None, "strategy": "maj1", "k": 2, "top_n": 5}
     before = threading.active_count()
     for number in range(40):
         worker.handle({"job": number, "task": "rerank", "fields": fields})

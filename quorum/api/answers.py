@@ -1,0 +1,59 @@
+"""Extract an answer, grade it, and group equivalent answers. Training calls these, so they import little."""
+
+from collections.abc import Iterable
+from functools import lru_cache
+from typing import TypeVar
+
+from quorum.answers import cluster as cluster_answers
+from quorum.answers import is_correct
+from quorum.answers.extract import reference_answer, solves
+from quorum.programs.solutions import is_program, read_answer
+
+CellT = TypeVar("CellT")
+
+
+def extract(text: str | float | None, *, problem: str | None = None, last_number: bool = True) -> str | None:
+    """The final answer of a solution, or the result of a program. None or NaN has none."""
+    known = cell_text(text)
+    return None if known is None else read_answer(known, problem=problem, last_number=last_number)
+
+
+def grade(candidate: str | float | None, *, expected: str | float, problem: str | None = None) -> bool:
+    r"""Whether an answer is equivalent to the expected one: `0.5` is `\frac{1}{2}`, and `1,000` is `1000`.
+
+    Args:
+        candidate: an answer or a whole solution. None means no answer, which is wrong.
+        expected: an answer, or a reference solution that marks it with `\boxed{}` or `####`, as in GSM8K.
+        problem: the question. If it lists choices, the letter and the value of a choice are the same answer.
+
+    Returns:
+        Also False if equivalence cannot be decided. `quorum.answers.grade` distinguishes the two: it returns a
+        `Grade`, which is EQUAL, UNEQUAL or UNKNOWN.
+    """
+    text = cell_text(candidate)
+    if text is None:
+        return False
+    question, reference = problem or "", _reference(str(expected))
+    if is_program(text):
+        return is_correct(read_answer(text, "programs"), problem=question, expected=reference)
+    return solves(text, problem=question, expected=reference)
+
+
+def cluster(answers: Iterable[str | float | None]) -> list[int | None]:
+    """Number the clusters of equivalent answers by first appearance. A missing answer, None or NaN, stays None."""
+    return cluster_answers([cell_text(answer) for answer in answers])
+
+
+def cell_text(value: str | float | None) -> str | None:
+    known = known_cell(value)
+    return None if known is None else str(known)
+
+
+def known_cell(value: CellT | None) -> CellT | None:
+    """The value of a cell in a table; None for an empty one, into which pandas writes NaN or NA."""
+    return None if type(value).__name__ == "NAType" or value != value else value
+
+
+@lru_cache(maxsize=1024)  # training grades many solutions to the same problem
+def _reference(expected: str) -> str:
+    return reference_answer(expected) or ""

@@ -1,0 +1,75 @@
+"""What a question gets where its request does not say: the number and length of samples, and the time limit."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from quorum.server.settings import ServeSettings
+
+WHOLE_TOKENS = 32_768  # for one sample of a reasoning model; Qwen3's card recommends this length
+TIMEOUT_S = 60.0
+SLOW_TOKENS_PER_S = 10  # of one sample on a busy server
+SLOW_CHARACTERS_PER_S = 4_000  # that an evaluator reads
+
+
+@dataclass(frozen=True, slots=True)
+class Size:
+    """The samples of one question.
+
+    Attributes:
+        note: why there are fewer than the request asked for.
+    """
+
+    n: int
+    max_tokens: int
+    note: str | None = None
+
+
+def sample_size(settings: ServeSettings, model: Mapping[str, Any], *, n: int | None, max_tokens: int | None) -> Size:
+    """Fit the samples into the server's limit, unless the request sets both their number and their length.
+
+    Samples of a reasoning model keep their whole length and become fewer, because one that is cut off has no answer.
+    Others keep their number and share the limit.
+
+    Args:
+        model: the generator's `n`, `max_tokens` (None if only its context limits it), and whether it `reasons`.
+        n, max_tokens: of the request.
+    """
+    asked, limit = n or settings.default_n or model["n"], token_limit(settings, model)
+    if n is not None and max_tokens is not None:
+        return Size(n, max_tokens)
+    if max_tokens is None and not model["reasons"]:
+        share = max(1, limit // asked)
+        return Size(asked, min(model["max_tokens"] or share, share))
+    length = max_tokens or min(model["max_tokens"] or WHOLE_TOKENS, limit)
+    fitting = max(1, min(asked, limit // length))
+    if n is None or fitting == n:
+        return Size(fitting, length)
+    note = (
+        f"{n} samples of up to {length:,} tokens exceed this server's limit of {limit:,} tokens, so it drew {fitting}. "
+        "Set `max_tokens` for more and shorter ones, or raise the server's `max_request_tokens`."
+    )
+    return Size(fitting, length, note)
+
+
+def token_limit(settings: ServeSettings, model: Mapping[str, Any]) -> int:
+    """`max_request_tokens`. Unless it is set, it makes room for the `default_n` that the operator has chosen."""
+    if "max_request_tokens" in settings.model_fields_set or settings.default_n is None:
+        return settings.max_request_tokens
+    length: int = model["max_tokens"] or (WHOLE_TOKENS if model["reasons"] else 0)
+    return max(settings.max_request_tokens, settings.default_n * length)
+
+
+def solve_timeout_s(settings: ServeSettings, model: Mapping[str, Any], *, max_tokens: int, rounds: int = 1) -> float:
+    """`timeout_s`, or a minute; for a reasoning model, long enough to write whole samples slowly.
+
+    Args:
+        rounds: how many samples may follow each other, with a stopping rule.
+    """
+    whole_s = rounds * max_tokens / SLOW_TOKENS_PER_S if model["reasons"] else 0.0
+    return settings.timeout_s or max(TIMEOUT_S, whole_s)
+
+
+def score_timeout_s(settings: ServeSettings, num_characters: int) -> float:
+    """`timeout_s`, or a minute, or long enough to read the solutions slowly."""
+    return settings.timeout_s or max(TIMEOUT_S, num_characters / SLOW_CHARACTERS_PER_S)

@@ -1,0 +1,67 @@
+"""The tasks for a client's own solutions: score them, or choose among them."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from quorum.models import Evaluator
+from quorum.reranking.given import choose_given, given_set
+from quorum.reranking.scoring import scores_alone
+from quorum.reranking.selector import CandidateSet
+from quorum.reranking.selectors import SelectorOptions, cannot_score_alone
+from quorum.reranking.solution import cluster_dict
+from quorum.server.engine.jobs import Event, JobModels, TaskRefused, finite, refusing, selector_options
+
+
+def score(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
+    """Score solutions to several questions, in order. None means that a solution cannot be scored."""
+    evaluator = models.evaluator
+    if evaluator is None:
+        raise TaskRefused("Scoring needs an evaluator, and this server runs without one.")
+    if not scores_alone(evaluator) and any(len(item["solutions"]) == 1 for item in fields["items"]):
+        with refusing():
+            raise cannot_score_alone("this request", evaluator)
+    scores: list[float | None] = []
+    for item in fields["items"]:
+        models.job.check()
+        scores += map(finite, evaluator.score(item["question"], item["solutions"]))
+    yield "done", {"scores": scores, "model": evaluator.name, "usage": {"evaluator_tokens": evaluator.num_tokens}}
+
+
+def rerank(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
+    """Choose from the `rows` of a request, with the evaluator if this process has one."""
+
+    def rows(found: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
+        for row in found:
+            models.job.check()
+            yield row
+
+    samples = given_set(fields["question"], rows(fields["rows"]))
+    yield "done", rerank_response(samples, selector_options(fields, models.calibrations), models.evaluator)
+
+
+def rerank_response(
+    samples: CandidateSet, options: SelectorOptions, evaluator: Evaluator | None = None
+) -> dict[str, Any]:
+    """The response of `/v1/rerank`.
+
+    Raises:
+        TaskRefused: the options do not work with these candidates or this evaluator.
+    """
+    with refusing():
+        choice = choose_given(samples, options, evaluator)
+    chosen = None if choice.selection is None or choice.reason else choice.selection.candidate
+    return {
+        "answer": None if chosen is None else chosen.answer,
+        "index": None if chosen is None else chosen.sample,
+        "confidence": choice.confidence,
+        "confidence_kind": choice.confidence_kind,
+        "abstained": chosen is None,
+        "reason": choice.reason,
+        "degraded": choice.fell_back,
+        "notes": list(choice.notes),
+        "strategy": choice.strategy,
+        "clusters": [cluster_dict(each) for each in choice.clusters],
+        "candidates": [{"index": c.sample, "answer": c.answer, "score": finite(c.score)} for c in choice.candidates],
+        "usage": {"evaluator_tokens": 0 if evaluator is None else evaluator.num_tokens},
+        "models": {"evaluator": None if evaluator is None else evaluator.name},
+    }

@@ -1,0 +1,118 @@
+"""The models of an engine process, and a job as its task sees it."""
+
+import math
+import re
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from queue import SimpleQueue
+from typing import Any
+
+from quorum.errors import InputError
+from quorum.models import Completion, Evaluator, Sampler, SamplingParams
+from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
+from quorum.reranking.selectors import SelectorOptions
+from quorum.reranking.strategy_selector import Calibration
+
+Check = Callable[[], None]
+_FLAG = re.compile(r"--(max-risk|stop|strategy|top-n|k|n)\b")
+DEFAULT_PARAMS = SamplingParams(temperature=0.6, top_p=0.95)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Models:
+    """The loaded models.
+
+    Attributes:
+        sampler: the generator; None in a process that only works on text.
+        params: sampling parameters for requests that do not set them.
+        prompt: the generator's prompt.
+        evaluator: None to choose answers by majority vote.
+        calibrations: of the evaluator, if it has some.
+        notices: notes about the models, added to every answer.
+        shares_batches: sample for several requests in one call. False for a remote engine, which batches by itself.
+        evaluator_is_remote: several requests can be scored at the same time.
+        before_sampling: registers a function that the sampler calls before each step. An exception ends the batch.
+        before_scoring: the same for the evaluator.
+    """
+
+    sampler: Sampler | None = None
+    params: SamplingParams = DEFAULT_PARAMS
+    prompt: SolutionPrompt = DEFAULT_PROMPT
+    evaluator: Evaluator | None = None
+    calibrations: Mapping[str, Calibration] | None = None
+    notices: tuple[str, ...] = ()
+    shares_batches: bool = True
+    evaluator_is_remote: bool = False
+    before_sampling: Callable[[Check], None] | None = None
+    before_scoring: Callable[[Check], None] | None = None
+
+
+Event = tuple[str, dict[str, Any]]
+
+
+class JobStopped(Exception):
+    """The job was cancelled."""
+
+
+@dataclass
+class Job:
+    """One job, as its thread and the shared models see it.
+
+    Attributes:
+        arrived: its completions. None ends them, an exception means that sampling failed.
+        on_stop: called when it is cancelled, from another thread.
+    """
+
+    stopped: threading.Event = field(default_factory=threading.Event)
+    arrived: SimpleQueue[Completion | BaseException | None] = field(default_factory=SimpleQueue)
+    on_stop: Callable[[], None] = lambda: None
+
+    def stop(self) -> None:
+        self.stopped.set()
+        self.on_stop()
+        self.arrived.put(JobStopped())
+
+    def check(self) -> None:
+        """Raise JobStopped if the job was cancelled."""
+        if self.stopped.is_set():
+            raise JobStopped
+
+
+class TaskRefused(Exception):
+    """These models cannot do what the request asks. The message goes to the client and repeats none of its text."""
+
+
+@contextmanager
+def refusing() -> Iterator[None]:
+    """Pass on why some options do not work, with the names that they have in a request."""
+    try:
+        yield
+    except InputError as error:
+        text = _FLAG.sub(lambda flag: f"`{flag[1].replace('-', '_')}`", str(error))
+        raise TaskRefused(text[0].upper() + text[1:]) from error
+
+
+@dataclass(frozen=True)
+class JobModels:
+    """The models as one job sees them. `job` says whether it was cancelled."""
+
+    job: Job
+    sampler: Sampler | None = None
+    params: SamplingParams = DEFAULT_PARAMS
+    prompt: SolutionPrompt = DEFAULT_PROMPT
+    evaluator: Evaluator | None = None
+    calibrations: Mapping[str, Calibration] | None = None
+    notices: tuple[str, ...] = ()
+
+
+def selector_options(fields: Mapping[str, Any], calibrations: Mapping[str, Calibration] | None) -> SelectorOptions:
+    """The options among the fields of a job."""
+    asked = {name: fields[name] for name in ("strategy", "k", "top_n", "max_risk")}
+    return SelectorOptions(**asked, calibrations=calibrations)
+
+
+def finite(number: float | None) -> float | None:
+    """A number for JSON, which has no NaN."""
+    return None if number is None or not math.isfinite(number) else number

@@ -1,0 +1,194 @@
+"""The server's side of an engine process: start it, replace it when it dies, send it jobs and receive their events."""
+
+import asyncio
+import itertools
+import json
+import logging
+import math
+import multiprocessing
+import socket
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from multiprocessing.context import ForkServerContext
+from multiprocessing.process import BaseProcess
+from typing import Any
+
+from starlette.exceptions import HTTPException
+
+from quorum.errors import InputError, QuorumError
+from quorum.models.protocols import MAX_TOKENS
+from quorum.models.speed import DEFAULT_N
+from quorum.server.engine import Event, Models, worker
+from quorum.server.errors import retry_later
+from quorum.server.metrics import ServerMetrics
+
+FIRST_PAUSE_S = 0.05  # before a dead process is replaced; doubles until one becomes ready
+LONGEST_PAUSE_S = 10.0
+MAX_MESSAGE = 2**30  # bytes; a solve of 256 long samples takes a few million
+DEFAULT_SAMPLING: dict[str, Any] = {
+    "temperature": 0.6,
+    "top_p": 0.95,
+    "max_tokens": MAX_TOKENS,
+    "n": DEFAULT_N,
+    "reasons": False,
+}
+_LOG = logging.getLogger("quorum.engine")
+
+Events = asyncio.Queue[Event]  # of one job; the last is `done`, `refused`, `failed` or `lost`
+
+
+class EngineProcess:
+    """Keeps one engine process running.
+
+    Args:
+        load: loads the models in the new process; pickled by name.
+        preload: modules to import once, so that a replacement starts quickly.
+        metrics: counts batches and crashes.
+    """
+
+    def __init__(self, load: Callable[[], Models], *, preload: Sequence[str], metrics: ServerMetrics) -> None:
+        self._load = load
+        self._context = _forkserver(preload)
+        self._metrics = metrics
+        self._jobs: dict[int, Events] = {}
+        self._numbers = itertools.count()
+        self._process: BaseProcess | None = None
+        self._writer: asyncio.StreamWriter | None = None
+        self._pause_s = FIRST_PAUSE_S
+        self._is_closed = False
+        self._running: asyncio.Task[None] | None = None
+        self.models: dict[str, Any] = {}  # names and notices, once loaded
+        self.sampling = DEFAULT_SAMPLING  # of the generator, once loaded
+        self.selector: dict[str, Any] = {}  # the default one: its name, whether it `is_own` to the evaluator, its needs
+        self.is_ready = False
+        self.failure: QuorumError | None = None  # why the first process could not load its models
+
+    def start(self) -> None:
+        """Start the process in the background. Call this from the event loop."""
+        self._running = asyncio.get_running_loop().create_task(self._run(), name="engine")
+
+    def close(self) -> None:
+        """Kill the process."""
+        self._is_closed = True
+        self.is_ready = False
+        if self._running is not None:
+            self._running.cancel()
+        if self._writer is not None:
+            self._writer.close()
+        if self._process is not None:
+            self._process.kill()
+            self._process.join(5)
+
+    @contextmanager
+    def job(self, task: str, fields: dict[str, Any]) -> Iterator[Events]:
+        """Start a job and receive its events. Leaving the block cancels the job if it is still running."""
+        number = next(self._numbers)
+        events = self._jobs[number] = Events()
+        self._send({"job": number, "task": task, "fields": fields})
+        try:
+            yield events
+        finally:
+            if self._jobs.pop(number, None) is not None:
+                self._send({"job": number, "task": "cancel"})
+
+    def _send(self, message: dict[str, Any]) -> None:
+        if self._writer is not None:
+            self._writer.write(json.dumps(message).encode() + b"\n")
+
+    async def _run(self) -> None:
+        loop = asyncio.get_running_loop()
+        while True:
+            connection, process = await loop.run_in_executor(None, self._start_process)
+            reader, self._writer = await asyncio.open_unix_connection(sock=connection, limit=MAX_MESSAGE)
+            with suppress(OSError):
+                async for line in reader:
+                    self._receive(*json.loads(line))
+            self._writer.close()
+            self._writer = None
+            await loop.run_in_executor(None, process.join)
+            self._lose_jobs(process.exitcode)
+            await asyncio.sleep(self._pause_s)
+            self._pause_s = min(2 * self._pause_s, LONGEST_PAUSE_S)
+
+    def _start_process(self) -> tuple[socket.socket, BaseProcess]:
+        ours, theirs = socket.socketpair()
+        process = self._context.Process(
+            target=worker.main, args=(theirs, self._load), name="quorum engine", daemon=True
+        )
+        process.start()
+        theirs.close()
+        self._process = process
+        if self._is_closed:
+            process.kill()
+        return ours, process
+
+    def _receive(self, number: int | None, event: str, fields: dict[str, Any]) -> None:
+        if number is not None:
+            if number in self._jobs:
+                self._jobs[number].put_nowait((event, fields))
+                if event in ("done", "refused", "failed"):
+                    del self._jobs[number]
+        elif event == "ready":
+            self.models = {name: fields[name] for name in ("generator", "evaluator", "notices")}
+            self.sampling, self.selector = fields["sampling"], fields["selector"]
+            self.is_ready, self._pause_s = True, FIRST_PAUSE_S
+            _LOG.info("engine ready", extra={"fields": fields})
+        elif event == "batch":
+            self._metrics.batch_requests.observe(fields["num_requests"])
+            self._metrics.batch_samples.observe(fields["num_samples"])
+        elif event == "failed":
+            _LOG.error("engine failed to start", extra={"fields": fields})
+            if not self.models:
+                self.failure = (InputError if fields["is_input"] else QuorumError)(fields["error"])
+
+    def _lose_jobs(self, exit_code: int | None) -> None:
+        self.is_ready = False
+        self._metrics.engine_deaths.inc()
+        _LOG.error("engine died", extra={"fields": {"exit_code": exit_code, "num_jobs": len(self._jobs)}})
+        for events in self._jobs.values():
+            events.put_nowait(("lost", {}))
+        self._jobs.clear()
+
+
+def _forkserver(preload: Sequence[str]) -> ForkServerContext:
+    """Fork from a process that has imported the modules and does nothing else, so no held lock is copied."""
+    context = multiprocessing.get_context("forkserver")
+    context.set_forkserver_preload(["quorum.server.engine.worker", *preload])
+    return context
+
+
+class TimeLimit(HTTPException):
+    """The deadline of a request has passed."""
+
+    def __init__(self, detail: str = "The request timed out.") -> None:
+        super().__init__(504, detail)
+
+
+async def next_event(events: Events, deadline: float, *, wait_s: float | None = None) -> Event | None:
+    """The next event of a job; None if there is none within `wait_s`.
+
+    Args:
+        deadline: by `time.monotonic`; infinite for none.
+
+    Raises:
+        TimeLimit: the deadline has passed.
+        HTTPException: 422 the models cannot do this, 503 the process died.
+        QuorumError: the job failed.
+    """
+    left_s = max(0.0, deadline - time.monotonic())
+    longest_s = left_s if wait_s is None else min(left_s, wait_s)
+    try:
+        async with asyncio.timeout(None if math.isinf(longest_s) else longest_s):
+            event, fields = await events.get()
+    except TimeoutError as error:
+        if time.monotonic() < deadline:
+            return None
+        raise TimeLimit from error
+    if event == "refused":
+        raise HTTPException(422, fields["detail"])
+    if event == "failed":
+        raise QuorumError(fields["error"])
+    if event == "lost":
+        raise retry_later(503, "The model process crashed while handling this request and is restarting.", 2)
+    return event, fields
