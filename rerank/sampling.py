@@ -3,7 +3,7 @@
 from collections.abc import Callable, Generator, Iterator
 from dataclasses import replace
 
-from quorum.answers import cluster
+from quorum.answers import as_asked, cluster
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError
 from quorum.models import Completion, Request, Sampler, SamplingParams
@@ -132,8 +132,8 @@ class Count:
         scores: by sample index.
     """
 
-    def __init__(self, watch: Watch, scorer: ScoredOnce | None, policy: Policy) -> None:
-        self.watch, self._scorer, self._policy = watch, scorer, policy
+    def __init__(self, watch: Watch, scorer: ScoredOnce | None, question: str, policy: Policy) -> None:
+        self.watch, self._scorer, self._question, self._policy = watch, scorer, question, policy
         self._answers: list[str | None] = []
         self.samples: set[int] = set()
         self.scores: dict[int, float | None] = {}
@@ -144,7 +144,9 @@ class Count:
         self.scores |= scores
         yield from (SampleScored(sample, score) for sample, score in scores.items())
         self._answers += [candidate.answer for candidate in candidates]
-        labels = cluster(self._answers, policy=self._policy)
+        labels = cluster(
+            [None if a is None else as_asked(a, self._question) for a in self._answers], policy=self._policy
+        )
         for candidate, label in zip(candidates, labels[-len(candidates) :], strict=True):
             sample = candidate.sample
             self.watch.add(sample, label, scores.get(sample), pending=self.watch.scored and sample not in scores)

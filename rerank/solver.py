@@ -18,11 +18,11 @@ from quorum.models.names import members
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
 from quorum.models.slots import Slots, has_slots
 from quorum.programs.solutions import read_solution, with_values
-from quorum.reranking.choice import Choice, ChoiceOptions, choose_answer
+from quorum.reranking.choice import Choice, choose_answer
 from quorum.reranking.sampling import Count, Sampling
 from quorum.reranking.scoring import ScoredOnce
 from quorum.reranking.selector import candidate_set, tie_order
-from quorum.reranking.selectors import make_selector
+from quorum.reranking.selectors import SelectorOptions, make_selector
 from quorum.reranking.solution import (
     Event,
     SamplesClustered,
@@ -32,23 +32,18 @@ from quorum.reranking.solution import (
     Timings,
     Usage,
 )
-from quorum.reranking.stopping.rules import StopRule, Watch, check_rule, stop_note
+from quorum.reranking.stopping.rules import StopRule, Watch, stop_note
 from quorum.reranking.strategies import (
-    MOST_PROBABLE,
     VOTE,
-    WEIGHTED_VOTE,
     Order,
-    find_strategy,
     largest_clusters,
 )
 from quorum.seeds import sample_seed
 from quorum.types import Candidate, Problem
 
-DEFAULT_STRATEGY = "w.rr.majk"  # with an evaluator; without one, VOTE
-
 
 @dataclass(frozen=True, kw_only=True)
-class SolveOptions(ChoiceOptions):
+class SolveOptions(SelectorOptions):
     """How to solve; see also `SelectorOptions`.
 
     Attributes:
@@ -123,7 +118,7 @@ class ProblemSolver:
         seeds = tuple(sample_seed(options.seed, problem.id, i) for i in range(options.num_samples))
         request = options.prompt.request(problem.text, seeds)
         sampling = Sampling(self._sampler, request, options.params, partial(self._candidate, problem))
-        count = None if options.stop is None else self._count(options.stop, scorer, order)
+        count = None if options.stop is None else self._count(options.stop, problem.text, scorer, order)
         if count is None:
             yield from sampling.all_at_once()
         elif self._can_cancel:
@@ -152,7 +147,7 @@ class ProblemSolver:
         for slots in list(self._running):
             slots.cancel()
 
-    def _count(self, rule: StopRule, scorer: ScoredOnce, order: Order) -> Count:
+    def _count(self, rule: StopRule, question: str, scorer: ScoredOnce, order: Order) -> Count:
         watch = Watch(
             rule,
             strategy=self.selector.name,
@@ -162,7 +157,7 @@ class ProblemSolver:
             k=self._options.k,
             top_n=self._options.top_n,
         )
-        return Count(watch, scorer if self.selector.needs.scores else None, self._options.policy)
+        return Count(watch, scorer if self.selector.needs.scores else None, question, self._options.policy)
 
     @property
     def _can_cancel(self) -> bool:
@@ -259,34 +254,6 @@ def why_declined(sampler: Sampler, question: str) -> str | None:
     declines = getattr(sampler, "declines", None)
     reason: str | None = None if declines is None else declines(question)
     return reason
-
-
-def strategy_name(
-    requested: str | None, *, has_evaluator: bool, scores_answers: bool = False, stop: StopRule | None = None
-) -> str:
-    """The requested strategy, or the default.
-
-    Args:
-        requested: None for the default.
-        has_evaluator: whether there are scores.
-        scores_answers: whether the evaluator is a reranker; see `AnswerEvaluator`.
-        stop: the stopping rule.
-
-    Raises:
-        InputError: an unknown strategy, one that needs an evaluator without one, or one that the stopping rule does not
-            work with.
-    """
-    if requested is None:
-        if not has_evaluator:
-            return VOTE
-        if scores_answers:
-            return MOST_PROBABLE
-        return WEIGHTED_VOTE if stop is not None and stop.needs_vote else DEFAULT_STRATEGY
-    if find_strategy(requested).needs_scores and not has_evaluator:
-        raise InputError(f"strategy {requested} needs an evaluator. Name one with --evaluator, or use {VOTE}.")
-    if stop is not None:
-        check_rule(stop, requested)
-    return requested
 
 
 def _check(options: SolveOptions) -> None:
