@@ -10,10 +10,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from quorum.evaluator.verdict import score_of
-from quorum.models.names import ASKING, COMPARE
+from quorum.models.names import ASKING
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS, VerdictPrompt
 from quorum.models.protocols import (
-    AnswerEvaluator,
     Completion,
     Evaluator,
     LabelScorer,
@@ -126,11 +125,6 @@ class ReplyEvaluator:
 def writes_replies(evaluator: Evaluator) -> bool:
     """Whether an evaluator asks a language model for verdicts in writing, here or in a worker process."""
     return evaluator.name.startswith(ASKING)
-
-
-def needs_all_samples(evaluator: Evaluator) -> bool:
-    """Whether scores depend on the other solutions, so that they change while samples arrive."""
-    return evaluator.name.startswith(COMPARE) or isinstance(evaluator, AnswerEvaluator)
 
 
 def last_verdict(reply: str) -> str | None:
