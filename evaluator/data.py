@@ -126,12 +126,13 @@ def is_correct(row: Row) -> bool:
         )
     answer = row.predicted_answer
     if not row.is_extracted:
+        reasoning = (row.model_extra or {}).get("reasoning")
         answer = read_solution(
             row.generation,
             problem=row.problem,
             expected=row.expected_answer,
             finish_reason=row.finish_reason,
-            reasoning=row.reasoning,
+            reasoning=reasoning if isinstance(reasoning, str) else None,
         ).answer
     return equals_expected(answer, problem=row.problem, expected=row.expected_answer)
 
