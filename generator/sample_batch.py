@@ -10,7 +10,7 @@ from quorum.errors import QuorumError, Unavailable
 from quorum.models import Completion, Sampler, SamplingParams
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
 from quorum.problems import ProblemRow
-from quorum.programs.solutions import LANGUAGE, is_program, read_answer
+from quorum.programs.solutions import LANGUAGE, is_program, read_solution
 from quorum.runs.shards import Journal
 from quorum.samples import Row
 from quorum.seeds import sample_seed
@@ -254,9 +254,10 @@ def _answer(problem: ProblemRow, completion: Completion, solutions: Solutions | 
     """The answer and its grade, and the language of a program. Code with unit tests only runs on request."""
     if problem.tests:
         return {"language": "python"}
-    # A truncated text has no concluding sentence, so its last number is not an answer; only a marked answer counts.
-    expected, is_whole = problem.expected_answer, completion.finish_reason == "stop"
-    answer = read_answer(completion.text, solutions, expected=expected, last_number=is_whole)
+    expected, ended = problem.expected_answer, completion.finish_reason
+    answer = read_solution(
+        completion.text, solutions, expected=expected, finish_reason=ended, reasoning=completion.reasoning
+    ).answer
     correct = None if expected is None else is_correct(answer, problem=problem.problem, expected=expected)
     runs = solutions == "programs" or (solutions is None and is_program(completion.text))
     language = {"language": LANGUAGE} if runs and completion.finish_reason != "error" else {}

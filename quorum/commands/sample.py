@@ -2,6 +2,7 @@
 
 import argparse
 import itertools
+import os
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from quorum.generator.sample_batch import SamplingPlan
     from quorum.generator.tally import SampleTally
     from quorum.models import Completion, Sampler
+    from quorum.models.options import GeneratorOptions
     from quorum.problems import ProblemRow
     from quorum.reranking.stopping import VoteStop
     from quorum.samples import Row
@@ -84,6 +86,7 @@ def run(args: argparse.Namespace) -> int:
     from quorum.problems.examples import examples_file
     from quorum.problems.templates import PROMPTS
     from quorum.runs.batches import chunk_size
+    from quorum.runs.resuming import COMMAND
 
     check_option("--device", args.device, args.generator)
     part = chunk(args)
@@ -91,7 +94,8 @@ def run(args: argparse.Namespace) -> int:
     check_file(output)
     check_not_read([*args.problems, *([examples_file(args.examples)] if args.examples else [])], output)
     problems = list(itertools.islice(read_problems(args.problems), args.limit))
-    asked = generation(args.generator, generator_options(vars(args)))
+    options = generator_options(vars(args))
+    asked = generation(args.generator, options)
     if asked.note is not None:
         print(inert(asked.note), file=sys.stderr)
     prompt = asked.prompt
@@ -107,7 +111,10 @@ def run(args: argparse.Namespace) -> int:
         problems_per_call=args.batch,
         stop=_stop(args),
     )
-    settings = {"model_files": model_digest(args.generator, "generator")}
+    settings: dict[str, Any] = {
+        "model_files": model_digest(args.generator, "generator"),
+        COMMAND: _command(args.generator, options),
+    }
     settings |= {name: value for name in ("chat", "precision") if (value := getattr(args, name)) is not None}
     sampler = _sampler(args)
     total = chunk_size(len(problems), part, per_batch=plan.problems_per_batch) * plan.rows_per_problem
@@ -140,6 +147,20 @@ def run(args: argparse.Namespace) -> int:
         use = "Compare ways to choose answers: quorum report" if is_graded else "Choose answers: quorum rerank"
         print(inert(f"{use} {shlex.quote(str(output))}"), file=sys.stderr)
     return 0
+
+
+def _command(generator: str, options: "GeneratorOptions") -> dict[str, Any]:
+    """How to sample from this generator again, from any folder. `quorum plan` writes it into a server's settings."""
+    from quorum.models.api_keys import without_secrets
+    from quorum.models.names import AND, members
+    from quorum.problems.templates import PROMPTS
+
+    def absolute(name: str) -> str:
+        return os.path.abspath(name) if name != "embedded" and name not in PROMPTS and os.path.exists(name) else name
+
+    sampling = options.model_dump(exclude_none=True)
+    sampling |= {} if options.prompt is None else {"prompt": absolute(options.prompt)}
+    return {"generator": AND.join(without_secrets(absolute(one)) for one in members(generator)), "sampling": sampling}
 
 
 def _shows_tokens(sampler: "Sampler", progress: Progress) -> bool:

@@ -31,7 +31,6 @@ from quorum.models.model_folder import (
 )
 from quorum.models.names import AND, ASKING, members
 from quorum.models.options import Precision
-from quorum.models.protocols import AnswerEvaluator
 from quorum.models.vllm_names import VLLM as VLLM
 from quorum.models.vllm_names import split_vllm
 from quorum.samples.rows import STEP_SCORES, StepScore
@@ -219,11 +218,9 @@ def no_steps(step_score: str, name: str) -> InputError:
     return InputError(f"{step_score}:{name}: the model scores whole solutions, not steps. Leave out `{step_score}:`.")
 
 
-def is_reranker(evaluator: str | Evaluator | None) -> bool:
-    """Whether an evaluator, or the file that a name stands for, is a reranker from `quorum train reranker`."""
-    if isinstance(evaluator, str):
-        return is_reranker_file(Path(evaluator))
-    return isinstance(evaluator, AnswerEvaluator)
+def is_reranker(name: str | None) -> bool:
+    """Whether a name stands for the file of a reranker from `quorum train reranker`."""
+    return name is not None and is_reranker_file(Path(name))
 
 
 def asks_generator(name: str) -> bool:

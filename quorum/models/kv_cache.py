@@ -8,9 +8,11 @@ Shapes: R rows, C columns, T new positions, W positions attended to, K positions
 buffers are [rows, heads, columns, width of a head].
 """
 
+import contextlib
 import inspect
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -20,18 +22,21 @@ from torch.nn import functional
 from transformers import cache_utils
 from transformers.cache_utils import Cache, CacheLayerMixin, DynamicCache, DynamicLayer, DynamicSlidingWindowLayer
 
-from quorum.errors import InputError
-
 _COPIED_ROWS = 16  # rows per copy, so that the temporary memory is reused
 _SHARED_LAYER = getattr(cache_utils, "DummyLayer", None)  # reads the keys and values of an earlier layer, as in Gemma 4
 _SUPPORTED_LAYERS = (DynamicLayer, DynamicSlidingWindowLayer, _SHARED_LAYER)
 
 
+@dataclass(slots=True)
 class Window:
-    """The part of the buffers in use: the first `num_rows` rows, and the columns from `start` to `end`."""
+    """The size of the buffers, and the part that a forward pass uses: `num_rows` rows, columns `start` to `end`."""
 
-    def __init__(self) -> None:
-        self.num_rows = self.start = self.end = 0
+    max_rows: int = 0
+    max_columns: int = 0
+    first_row: int = 0
+    num_rows: int = 0
+    start: int = 0
+    end: int = 0
 
     @property
     def width(self) -> int:
@@ -49,36 +54,20 @@ class RowLayer(CacheLayerMixin):
         self.buffers: list[Tensor] = []  # keys and values, once there are any
 
     def lazy_initialization(self, key_states: Tensor, value_states: Tensor) -> None:
-        self.buffers = [_zeros(states, 0, 0) for states in (key_states, value_states)]
+        size = self._window.max_rows, self._window.max_columns
+        self.buffers = [_zeros(states, *size) for states in (key_states, value_states)]
         self.is_initialized = True
 
     def update(self, key_states: Tensor, value_states: Tensor, *args: Any, **kwargs: Any) -> tuple[Tensor, Tensor]:
         """Write new columns after the window. `RowCache.advance` moves the window once all layers are written."""
-        num_rows, stop = key_states.shape[0], self._window.end + key_states.shape[2]
-        self.reserve(num_rows, stop, like=(key_states, value_states))
-        keys, values = (buffer[:num_rows, :, :stop] for buffer in self.buffers)
-        keys[:, :, self._window.end :] = key_states
-        values[:, :, self._window.end :] = value_states
-        return keys[:, :, self._window.start :], values[:, :, self._window.start :]
-
-    def reserve(self, num_rows: int, num_columns: int, *, like: Iterable[Tensor]) -> None:
-        """Grow buffers that are too small, to at least twice the size. Longer rows leave out those no longer in use."""
         if not self.is_initialized:
-            self.lazy_initialization(*like)
-        rows, _, columns, _ = self.buffers[0].shape
-        if num_columns > columns:
-            rows, columns = num_rows, max(num_columns, 2 * columns)
-        elif num_rows > rows:
-            rows = max(num_rows, 2 * rows)
-        else:
-            return
-        self.buffers = [self._resized(buffer, rows, columns) for buffer in self.buffers]
-
-    def _resized(self, buffer: Tensor, num_rows: int, num_columns: int) -> Tensor:
-        resized, kept = _zeros(buffer, num_rows, num_columns), min(len(buffer), num_rows)
-        used = slice(self._window.start, self._window.end)
-        resized[:kept, :, used] = buffer[:kept, :, used]
-        return resized
+            self.lazy_initialization(key_states, value_states)
+        window = self._window
+        rows = slice(window.first_row, window.first_row + window.num_rows)
+        keys, values = (buffer[rows, :, window.start : window.end + key_states.shape[2]] for buffer in self.buffers)
+        keys[:, :, window.width :] = key_states
+        values[:, :, window.width :] = value_states
+        return keys, values
 
     def get_mask_sizes(self, query_length: int) -> tuple[int, int]:
         return self._window.width + query_length, 0
@@ -95,12 +84,12 @@ class RowCache(Cache):
 
     Args:
         num_layers: number of layers in the model.
-        end: the first column to write. Rows that join later must not be longer than this.
+        capacity: the buffers have at most this many tokens, rows times columns, unless `reserve` is asked for more.
     """
 
-    def __init__(self, num_layers: int, *, end: int = 0) -> None:
+    def __init__(self, num_layers: int, *, capacity: int) -> None:
         self.window = Window()
-        self.window.start = self.window.end = end
+        self._capacity = capacity
         self._layers = [RowLayer(self.window) for _ in range(num_layers)]
         super().__init__(layers=list(self._layers))
 
@@ -113,18 +102,29 @@ class RowCache(Cache):
         """Add the columns that a forward pass has written to the window."""
         self.window.end += num_columns
 
-    def join(self, other: "RowCache") -> None:
-        """Append the rows of another cache. They end in the same column as the rows of this one."""
-        mine, width = self.window, other.window.width
-        first, stop = mine.num_rows, mine.num_rows + other.window.num_rows
-        for layer, new in zip(self._layers, other._layers, strict=True):
-            if not new.is_initialized:
-                continue
-            layer.reserve(stop, 2 * mine.end, like=new.buffers)  # leaves room for new tokens before the next copy
-            for buffer, theirs in zip(layer.buffers, new.buffers, strict=True):
-                buffer[first:stop, :, mine.end - width : mine.end] = theirs[:, :, -width:]
-        mine.num_rows = stop
-        mine.start = min(mine.start, mine.end - width)
+    def reserve(self, num_rows: int, width: int) -> None:
+        """Make room for so many rows with `width` columns and one more. New buffers replace the old ones one by one."""
+        window = self.window
+        if num_rows <= window.max_rows and width <= window.end < window.max_columns:
+            return
+        num_columns = max(width + 1, min(2 * width, self._capacity // num_rows))
+        kept, start = (window.num_rows, width - window.width) if window.num_rows else (0, width)
+        for layer in self._filled:
+            for number, buffer in enumerate(layer.buffers):
+                layer.buffers[number] = _zeros(buffer, num_rows, num_columns)
+                if kept:
+                    layer.buffers[number][:kept, :, start:width] = buffer[:kept, :, window.start : window.end]
+        window.max_rows, window.max_columns, window.start, window.end = num_rows, num_columns, start, width
+
+    @contextlib.contextmanager
+    def adding(self, num_rows: int, width: int) -> Iterator[None]:
+        """Let the forward pass in this block write new rows, which end in the same column as the others."""
+        window, before = self.window, replace(self.window)
+        window.first_row, window.num_rows = before.num_rows, num_rows
+        window.start = window.end = before.end - width
+        yield
+        window.first_row, window.num_rows = 0, before.num_rows + num_rows
+        window.start = min(before.start, window.start) if before.num_rows else window.start
 
     def last_values(self, row: int, num_columns: int) -> list[Tensor]:
         """The values of a row in its last columns, [heads, columns, width of a head] for each layer."""
@@ -140,28 +140,14 @@ class RowCache(Cache):
         parts = [slice(first, first + _COPIED_ROWS) for first in range(0, len(sources), _COPIED_ROWS)]
         copies = [(torch.tensor(targets[p], device=device), torch.tensor(sources[p], device=device)) for p in parts]
         for layer in self._filled:
-            layer.reserve(num_rows, self.window.end, like=layer.buffers)
             for buffer in layer.buffers:
                 used = buffer[:, :, self.window.start : self.window.end]
                 for target, source in copies:
                     used.index_copy_(0, target, used.index_select(0, source))
 
-    def narrow(self, width: int, *, least_end: int) -> None:
-        """Keep only the last `width` columns. Shift them left if the unused columns before them take as much space.
-
-        Args:
-            least_end: the last column does not move below this, to leave room for rows that join later.
-        """
-        window = self.window
-        window.start = window.end - width
-        end = max(width, least_end)
-        if window.end < 2 * end:
-            return
-        for layer in self._layers:
-            for buffer in layer.buffers:
-                used = buffer[: window.num_rows, :, window.start : window.end]
-                buffer[: window.num_rows, :, end - width : end] = used
-        window.start, window.end = end - width, end
+    def narrow(self, width: int) -> None:
+        """Keep only the last `width` columns."""
+        self.window.start = self.window.end - width
 
 
 def mean_values(values: Sequence[Tensor]) -> Tensor:
@@ -180,19 +166,12 @@ def mean_values(values: Sequence[Tensor]) -> Tensor:
     return torch.stack(padded).half().cpu()
 
 
-def num_cached_layers(model: Any, name: str) -> int:
-    """The number of layers in a model's cache.
-
-    Raises:
-        InputError: the model caches something other than keys and values, such as a recurrent state.
-    """
+def num_cached_layers(model: Any) -> int | None:
+    """The number of layers in a model's cache; None if some cache more than keys and values, such as a state."""
+    if getattr(model, "_is_stateful", False):
+        return None
     layers = DynamicCache(config=model.config).layers
-    if getattr(model, "_is_stateful", False) or not all(type(layer) in _SUPPORTED_LAYERS for layer in layers):
-        raise InputError(
-            f"{name}: models of type {model.config.model_type} are not supported, because some layers do not cache "
-            "keys and values. Serve the model with another engine and name it openai:URL#MODEL."
-        )
-    return len(layers)
+    return len(layers) if all(type(layer) in _SUPPORTED_LAYERS for layer in layers) else None
 
 
 def layer_configs(config: Any) -> list[Any]:

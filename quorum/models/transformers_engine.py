@@ -8,7 +8,8 @@ Shapes: R rows, T tokens, K tokens of the longest label, V vocabulary.
 """
 
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
@@ -16,12 +17,16 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-from quorum.models.decoding import BatchDecoder, FinishedText, PromptSamples, mixed_seeds
+from quorum.models.decoding import BatchDecoder
+from quorum.models.generating import GenerateDecoder
 from quorum.models.kv_cache import ForwardPass, num_cached_layers, right_aligned, values_per_token
 from quorum.models.loading import LoadedModel, threads_for
 from quorum.models.prompts import EncodedPrompt, PromptEncoder, TokenIds, uses_chat
 from quorum.models.protocols import Completion, Request, SamplingParams
+from quorum.models.stepping import rejected, sample_in_steps
+from quorum.models.text_rows import PromptSamples, TextRow, TextRules
 from quorum.models.token_probs import token_probs
+from quorum.models.token_sampling import mixed_seeds
 from quorum.samples.chat import bare_solution
 
 WIDTH = 32  # row lengths are multiples of this many tokens
@@ -140,8 +145,9 @@ def _logprobs(
 
 
 MAX_SAMPLES = 1024  # decoded at a time; more are not faster
-CPU_CACHE_BYTES = 2 * 2**30  # of keys and values; their buffers took more than twice as much with 256 samples
-GPU_CACHE_SHARE = 0.4  # of the free memory, because buffers double when they grow
+CPU_CACHE_BYTES = 2 * 2**30  # of keys and values
+GPU_CACHE_SHARE = 0.6  # of the free memory; attention copies one layer's keys and values for each head, and logits
+NO_MEMORY = "The sample does not fit into the memory, even on its own. Lower --max-tokens, or use a smaller model."
 UNLIMITED = 32_768  # tokens, for a reasoning model whose configuration has no context length
 MAX_KEPT = 2048  # solutions whose values are kept
 
@@ -173,7 +179,8 @@ class TransformersEngine:
             loaded.tokenizer, chat=uses_chat(loaded.tokenizer, loaded.card) if chat is None else chat
         )
         self._forward = ForwardPass(loaded.model)
-        self._num_layers = num_cached_layers(loaded.model, loaded.name)
+        self._num_layers = num_cached_layers(loaded.model)
+        self.has_slots = self._num_layers is not None  # `generate` returns only when a whole batch has ended
         self._cache_tokens = cache_tokens
         self._max_samples = max_samples
         self._max_context: int | None = getattr(loaded.model.config.get_text_config(), "max_position_embeddings", None)
@@ -230,37 +237,13 @@ class TransformersEngine:
             InputError: the chat template rejects the messages.
             QuorumError: the model's logits are not finite.
         """
-        prompts: list[PromptSamples] = []
-        for number, request in enumerate(requests):
-            prompt = self._encoder.encode(request, params)
-            limit = self._max_context
-            room = params.token_limit(is_chat=self.chat, reasons=prompt.reasons) or limit or UNLIMITED
-            if limit is not None:
-                room = min(room, limit - len(prompt.tokens))
-            if not prompt.tokens or room < 1:
-                yield from _rejected(number, request, len(prompt.tokens), limit)
-                continue
-            seeds = mixed_seeds(request.seeds)
-            for first in range(0, len(request.seeds), self._max_samples):
-                samples = range(first, min(first + self._max_samples, len(request.seeds)))
-                prompts.append(PromptSamples(number, prompt, tuple(samples), seeds[samples.start : samples.stop], room))
-        decoder = BatchDecoder(
-            self._forward,
-            self._loaded.device,
-            self._num_layers,
-            prompts=prompts,
-            params=params,
-            stop_tokens=self.stop_tokens,
-            has_stop=self._encoder.stop_finder(params.stop_strings),
-            cache_tokens=self._cache_tokens or self._cache_capacity(),
-            max_samples=self._max_samples,
-            solution_length=None if self._kept is None else partial(self._solution_length, params.stop_strings),
-        )
-        while decoder.is_busy:
-            with threads_for(self.model):
-                all_finished = decoder.step()
-            for finished in all_finished:
-                yield from self._completions(finished, params)
+        decoder, prompts = self._decoder(params), [self._encoder.encode(request, params) for request in requests]
+        sources = [
+            PromptSamples(number, prompt, mixed_seeds(request.seeds), self._room(prompt, params))
+            for number, (request, prompt) in enumerate(zip(requests, prompts, strict=True))
+        ]
+        batch = _Batch(decoder, sources, partial(self._completions, params), self.model, self._max_context)
+        yield from sample_in_steps(requests, batch)
 
     def label_logprobs(self, prompts: Sequence[str], labels: Sequence[str]) -> list[tuple[float, ...] | None]:
         """log p(label | prompt) over the full vocabulary; see `quorum.models.transformers_engine`."""
@@ -277,40 +260,80 @@ class TransformersEngine:
             return len(tokens)
         return bisect_left(range(len(tokens)), length, key=lambda n: len(self._encoder.text(tokens[:n])))
 
-    def _completions(self, finished: FinishedText, params: SamplingParams) -> Iterator[Completion]:
-        text = self._encoder.solution(finished.tokens, finished.source.encoded, params.stop_strings)
-        mean_prob, tail_prob = token_probs(finished.logprobs)
-        if self._kept is not None and finished.values is not None and text.reasoning is None:
-            self._kept[finished.source.prompt, bare_solution(text.solution)] = finished.values
-            if len(self._kept) > MAX_KEPT:
-                self._kept.pop(next(iter(self._kept)))
-        for member in finished.members:
-            yield Completion(
-                request=finished.source.request,
-                sample=finished.source.samples[member],
+    def _decoder(self, params: SamplingParams) -> BatchDecoder | GenerateDecoder:
+        rules = TextRules(params, self.stop_tokens, self._encoder.stop_finder(params.stop_strings))
+        if self._num_layers is None:
+            return GenerateDecoder(self.model, self._loaded.device, rules, max_samples=self._max_samples)
+        return BatchDecoder(
+            self._forward,
+            self._loaded.device,
+            self._num_layers,
+            rules=rules,
+            cache_tokens=self._cache_tokens or self._cache_capacity(self._num_layers),
+            max_samples=self._max_samples,
+            solution_length=None if self._kept is None else partial(self._solution_length, params.stop_strings),
+        )
+
+    def _room(self, prompt: EncodedPrompt, params: SamplingParams) -> int:
+        """The maximum length of a sample; less than 1 if the prompt fills the context."""
+        limit = self._max_context
+        room = params.token_limit(is_chat=self.chat, reasons=prompt.reasons) or limit or UNLIMITED
+        return room if limit is None else min(room, limit - len(prompt.tokens))
+
+    def _completions(self, params: SamplingParams, row: TextRow) -> list[Completion]:
+        source = row.source
+        assert row.reason is not None
+        error = NO_MEMORY if row.reason == "error" else None
+        shared = Completion(source.request, 0, "", len(row.tokens), len(source.prompt), row.reason, error)
+        if row.reason in ("stop", "length"):
+            text = self._encoder.solution(row.tokens, source.encoded, params.stop_strings)
+            mean_prob, tail_prob = token_probs(row.logprobs)
+            if self._kept is not None and row.values is not None and text.reasoning is None:
+                self._kept[source.prompt, bare_solution(text.solution)] = row.values
+                if len(self._kept) > MAX_KEPT:
+                    self._kept.pop(next(iter(self._kept)))
+            shared = replace(
+                shared,
                 text=text.solution,
-                num_tokens=len(finished.tokens),
-                num_prompt_tokens=len(finished.source.prompt),
-                finish_reason=finished.reason,
                 reasoning=text.reasoning,
                 num_reasoning_tokens=text.num_reasoning_tokens,
                 mean_token_prob=mean_prob,
                 tail_token_prob=tail_prob,
-                is_chat=self.chat,
             )
+        return [replace(shared, sample=member, is_chat=self.chat) for member in row.members]
 
-    def _cache_capacity(self) -> int:
+    def _cache_capacity(self, num_layers: int) -> int:
         """The number of tokens whose keys and values fit into the memory."""
         device = self._loaded.device
         free = CPU_CACHE_BYTES
         if device.type == "cuda":
-            free = int(GPU_CACHE_SHARE * torch.cuda.mem_get_info(device)[0])
-        return int(free // (values_per_token(self.model.config, self._num_layers) * self.model.dtype.itemsize))
+            unused = torch.cuda.memory_reserved(device) - torch.cuda.memory_allocated(device)  # PyTorch keeps it
+            free = int(GPU_CACHE_SHARE * (torch.cuda.mem_get_info(device)[0] + unused))
+        return int(free // (values_per_token(self.model.config, num_layers) * self.model.dtype.itemsize))
 
 
-def _rejected(number: int, request: Request, num_tokens: int, limit: int | None) -> Iterator[Completion]:
-    error = "The prompt is empty."
-    if num_tokens and limit is not None:
-        error = f"The prompt has {num_tokens:,} tokens, but the context has room for {limit - 1:,}. Shorten it."
-    for sample in range(len(request.seeds)):
-        yield Completion(number, sample, "", 0, num_tokens, "error", error)
+@dataclass(frozen=True, slots=True)
+class _Batch:
+    """The samples of one call; see `quorum.models.stepping.Batch`."""
+
+    decoder: BatchDecoder | GenerateDecoder
+    sources: Sequence[PromptSamples]
+    completions: Callable[[TextRow], list[Completion]]
+    model: Any
+    max_context: int | None
+
+    def start(self, request: int, samples: range) -> list[Completion]:
+        source = self.sources[request]
+        if not source.prompt or source.max_tokens < 1:
+            return rejected(request, samples, num_tokens=len(source.prompt), limit=self.max_context)
+        self.decoder.add(TextRow(source, list(samples)))
+        return []
+
+    def step(self) -> list[Completion]:
+        with threads_for(self.model):
+            finished = self.decoder.step()
+        return [completion for row in finished for completion in self.completions(row)]
+
+    def cancel(self, request: int) -> list[Completion]:
+        rows = [replace(row, reason="cancelled") for row in self.decoder.remove(request)]
+        return [completion for row in rows for completion in self.completions(row)]

@@ -23,6 +23,7 @@ from quorum.samples.parse import shown
 from quorum.samples.write import atomic_file, lock_file
 
 LOCK = ".lock"
+COMMAND = "command"  # an entry of settings that only tells later commands how the work was started; it may change
 
 
 @contextlib.contextmanager
@@ -167,6 +168,7 @@ def changed_options(before: Mapping[str, Any], now: Mapping[str, Any], *, defaul
 def _as_json(settings: Mapping[str, Any]) -> dict[str, Any]:
     """The settings as a record has them. Those of the policy are options of their own."""
     found = json.loads(json.dumps(settings))
+    found.pop(COMMAND, None)
     policy = found.pop("policy", {})
     return {**found, **policy}
 

@@ -81,7 +81,8 @@ def case(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         pytest.importorskip("vllm")
     chat, splits = variant == "chat", variant == "split"
     architecture = variant if variant in ("qwen2", "gpt_neo") else "llama"
-    folder = save_tiny_model(tmp_path_factory.mktemp("model"), architecture, chat=chat, splits_labels=splits)
+    shape = {"head_dim": 32} if kind == "vllm" else {}  # the smallest that its kernels take
+    folder = save_tiny_model(tmp_path_factory.mktemp("model"), architecture, chat=chat, splits_labels=splits, **shape)
     loaded = load_model(str(folder), device="cpu")
     if kind == "transformers":
         yield Case(TransformersEngine(loaded), loaded, chat)

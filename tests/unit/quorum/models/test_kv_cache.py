@@ -3,9 +3,7 @@
 import pytest
 import torch
 from torch import Tensor
-from transformers import AutoConfig, AutoModelForCausalLM
 
-from quorum.errors import InputError
 from quorum.models.kv_cache import RowCache, num_cached_layers
 from tests.tiny_models import tiny_model
 
@@ -16,11 +14,16 @@ def states(num_rows: int, num_columns: int, *, first: float = 1.0) -> Tensor:
     return torch.arange(num_rows * 2 * num_columns * 3, dtype=torch.float32).reshape(shape) + first
 
 
-def filled(num_rows: int, num_columns: int, *, first: float = 1.0, end: int = 0) -> RowCache:
-    cache = RowCache(1, end=end)
-    cache.window.num_rows = num_rows
-    write(cache, states(num_rows, num_columns, first=first))
+def filled(num_rows: int, num_columns: int, *, capacity: int = 1000) -> RowCache:
+    cache = RowCache(1, capacity=capacity)
+    add(cache, states(num_rows, num_columns))
     return cache
+
+
+def add(cache: RowCache, new: Tensor) -> None:
+    cache.reserve(cache.window.num_rows + len(new), max(cache.window.width, new.shape[2]))
+    with cache.adding(len(new), new.shape[2]):
+        write(cache, new)
 
 
 def write(cache: RowCache, new: Tensor) -> tuple[Tensor, Tensor]:
@@ -40,8 +43,8 @@ def test_returns_everything_written() -> None:
 
 
 def test_rows_that_join_end_in_the_same_column() -> None:
-    cache = filled(2, 3, end=5)
-    cache.join(filled(1, 6, first=500.0))
+    cache = filled(2, 3)
+    add(cache, states(1, 6, first=500.0))
     keys, _ = write(cache, states(3, 1, first=900.0))
     assert keys.shape == (3, 2, 7, 3)
     assert torch.equal(keys[:2, :, 3:6], states(2, 3))
@@ -60,6 +63,7 @@ def test_a_row_branches_and_others_close_gaps() -> None:
 
 def test_one_row_becomes_many() -> None:
     cache = filled(1, 3)
+    cache.reserve(41, 3)
     cache.move([0] * 40, list(range(1, 41)), num_rows=41)
     keys, _ = write(cache, states(41, 1))
     assert torch.equal(keys[:, :, :3], states(1, 3).expand(41, -1, -1, -1))
@@ -68,31 +72,21 @@ def test_one_row_becomes_many() -> None:
 def test_growing_texts_leave_out_rows_that_have_ended() -> None:
     cache = filled(8, 3)
     cache.move([7], [0], num_rows=1)
-    keys, _ = write(cache, states(1, 100, first=900.0))
+    cache.reserve(1, 100)
+    keys, _ = write(cache, states(1, 1, first=900.0))
     assert torch.equal(keys[:, :, :3], states(8, 3)[7:])
     assert len(keys) == len(cache._layers[0].buffers[0]) == 1
 
 
-def test_narrow_drops_old_columns_and_shifts_the_rest() -> None:
-    cache = filled(2, 9)
-    cache.narrow(4, least_end=6)
-    assert cache.window.width == 4
-    assert cache.window.end == 9  # less than twice the required space
-    cache.narrow(4, least_end=4)
-    assert (cache.window.start, cache.window.end) == (0, 4)
+def test_new_buffers_drop_old_columns_and_keep_the_capacity() -> None:
+    cache = filled(2, 9, capacity=20)
+    cache.narrow(4)
+    cache.reserve(4, 4)
+    assert cache._layers[0].buffers[0].shape == (4, 2, 5, 3)
     keys, _ = write(cache, states(2, 1, first=900.0))
     assert torch.equal(keys[:, :, :4], states(2, 9)[:, :, 5:])
 
 
 @pytest.mark.parametrize("architecture", ["llama", "gpt_neo"])
 def test_layers_are_counted(architecture: str) -> None:
-    assert num_cached_layers(tiny_model(architecture), "tiny") == 2
-
-
-def test_recurrent_models_are_rejected() -> None:
-    config = AutoConfig.for_model(
-        "mamba", hidden_size=8, num_hidden_layers=1, vocab_size=10, state_size=2, pad_token_id=0, eos_token_id=1
-    )
-    model = AutoModelForCausalLM.from_config(config)  # type: ignore[no-untyped-call]
-    with pytest.raises(InputError, match="tiny: models of type mamba are not supported"):
-        num_cached_layers(model, "tiny")
+    assert num_cached_layers(tiny_model(architecture)) == 2

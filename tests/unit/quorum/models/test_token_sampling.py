@@ -7,14 +7,20 @@ from scipy import stats
 from torch import Tensor
 from transformers import TemperatureLogitsWarper, TopKLogitsWarper, TopPLogitsWarper
 
-from quorum.models import SamplingParams
-from quorum.models.decoding import kept_probs, mixed_seeds, sample_tokens, uniforms
+from quorum.models import SamplingParams, token_sampling
+from quorum.models.token_sampling import kept_probs, mixed_seeds, uniforms
 
 GAMMA = 0x9E3779B97F4A7C15
 
 
 def logits(num_rows: int, num_tokens: int, *, spread: float = 2.0) -> Tensor:
     return spread * torch.randn(num_rows, num_tokens, generator=torch.Generator().manual_seed(0))
+
+
+def sample_tokens(probs_RV, rows_M, uniforms_M):
+    """One token for each pair of a row and a uniform number."""
+    tokens_RM = token_sampling.sample_tokens(probs_RV, np.tile(uniforms_M, (len(probs_RV), 1))).numpy()
+    return tokens_RM[rows_M, np.arange(len(rows_M))]
 
 
 def warped(logits_RV: Tensor, params: SamplingParams) -> Tensor:

@@ -1,5 +1,6 @@
 """The transformers engine: batches, ends of texts, and errors."""
 
+import math
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
@@ -8,7 +9,7 @@ import pytest
 import torch
 
 from quorum.errors import QuorumError
-from quorum.models import Completion, Request, SamplingParams
+from quorum.models import Completion, Request, SamplingParams, decoding, kv_cache
 from quorum.models.decoding import PREFILL_PADDING
 from quorum.models.loading import LoadedModel
 from quorum.models.model_folder import ModelCard
@@ -19,6 +20,16 @@ MAX_TOKENS = 20
 PARAMS = SamplingParams(temperature=1.0, max_tokens=MAX_TOKENS)
 PROMPTS = [text[: 20 + 11 * i] for i, text in enumerate(arith_texts(9))]
 REQUESTS = [Request(prompt, tuple(range(5 * i, 5 * i + 5))) for i, prompt in enumerate(PROMPTS)]
+HYBRIDS = {
+    "qwen3_5_text": {
+        "layer_types": ["linear_attention", "full_attention"],
+        "head_dim": 8,
+        **{f"linear_{name}_head_dim": 8 for name in ("key", "value")},
+        **{f"linear_num_{name}_heads": 2 for name in ("key", "value")},
+    },
+    "lfm2": {"layer_types": ["conv", "full_attention"]},
+    "mamba": {"state_size": 4},
+}
 
 
 def loaded(
@@ -89,9 +100,10 @@ class TestBatches:
         self, architecture: str, max_samples: int, cache_tokens: int | None
     ) -> None:
         model = loaded(architecture)
-        whole = by_key(TransformersEngine(model).sample(REQUESTS, PARAMS))
+        requests = REQUESTS[::8] if 1 in (max_samples, cache_tokens) else REQUESTS  # one sample at a time is slow
+        whole = by_key(TransformersEngine(model).sample(requests, PARAMS))
         tight = TransformersEngine(model, max_samples=max_samples, cache_tokens=cache_tokens)
-        assert by_key(tight.sample(REQUESTS, PARAMS)) == whole
+        assert by_key(tight.sample(requests, PARAMS)) == whole
 
     def test_max_samples_limits_the_batch(self) -> None:
         model = loaded()
@@ -119,6 +131,79 @@ class TestBatches:
         first = next(TransformersEngine(model).sample(REQUESTS, replace(PARAMS, max_tokens=100)))
         assert widths.columns.count(1) == first.num_tokens
         assert not torch.is_inference_mode_enabled()
+
+
+class TestMemory:
+    LONG = replace(PARAMS, max_tokens=50)
+    REQUESTS = (Request(PROMPTS[0], tuple(range(24))), Request(PROMPTS[2], tuple(range(24, 30))))
+
+    @pytest.mark.parametrize("temperature", [1.0, 0.05])  # at the lower one, rows with several samples are split
+    def test_texts_that_outgrow_the_cache_are_preempted_and_unchanged(self, temperature, monkeypatch):
+        model, params = loaded(), replace(self.LONG, temperature=temperature, presence_penalty=0.3)
+        model.model.generation_config.eos_token_id = model.tokenizer.eos_token = None
+        whole = by_key(TransformersEngine(model).sample(self.REQUESTS, params))
+        sizes, zeros = [], kv_cache._zeros
+        monkeypatch.setattr(decoding, "EXPECTED_TOKENS", 8)
+        monkeypatch.setattr(kv_cache, "_zeros", lambda like, *size: sizes.append(math.prod(size)) or zeros(like, *size))
+        widths = Widths(model.model)
+        assert by_key(TransformersEngine(model, cache_tokens=600).sample(self.REQUESTS, params)) == whole
+        assert 550 < max(sizes) <= 600
+        assert max(widths.columns) > max(completion.num_prompt_tokens for completion in whole.values())
+
+    @pytest.mark.parametrize("architecture", ["llama", "lfm2"])
+    def test_running_out_of_memory_retries_with_fewer_rows(self, architecture):
+        model = loaded(architecture, **HYBRIDS.get(architecture, {}))
+        whole = by_key(TransformersEngine(model).sample(self.REQUESTS, PARAMS))
+        fail_above(model.model, num_tokens=150)
+        assert by_key(TransformersEngine(model).sample(self.REQUESTS, PARAMS)) == whole
+
+    def test_a_sample_that_does_not_fit_alone_fails_alone(self):
+        model = loaded()
+        fail_above(model.model, num_tokens=80)
+        found = by_key(TransformersEngine(model).sample([Request(" 1" * 100, (0,)), REQUESTS[0]], PARAMS))
+        assert "does not fit into the memory" in found.pop((0, 0)).error
+        assert [completion.error for completion in found.values()] == [None] * 5
+
+
+def fail_above(model, *, num_tokens):
+    """Run out of memory in the middle of each forward pass that attends to more tokens."""
+    sizes = []
+
+    def check(*_):
+        if sizes[-1] > num_tokens:
+            raise torch.OutOfMemoryError
+
+    def note(module, args, inputs):
+        mask = inputs.get("attention_mask")
+        sizes.append((inputs["input_ids"] if mask is None else mask).numel())
+
+    model.register_forward_pre_hook(note, with_kwargs=True)
+    model.model.layers[-1].register_forward_pre_hook(check)
+
+
+class TestOtherArchitectures:
+    @pytest.mark.parametrize("architecture", HYBRIDS)
+    def test_greedy_texts_are_those_of_transformers(self, architecture):
+        model = loaded(architecture, **HYBRIDS[architecture])
+        requests = [Request(prompt, (0,)) for prompt in PROMPTS[:3]]
+        expected = []
+        for request in requests:
+            inputs = model.tokenizer(request.prompt, return_tensors="pt")
+            output = model.model.generate(**inputs, do_sample=False, max_new_tokens=6)[
+                0, inputs["input_ids"].shape[1] :
+            ]
+            expected.append(model.tokenizer.decode(output, skip_special_tokens=True))
+        model.model.generation_config.repetition_penalty = 5.0
+        found = by_key(TransformersEngine(model).sample(requests, SamplingParams(0.0, max_tokens=6)))
+        assert [found[number, 0].text for number in range(3)] == expected
+
+    def test_generate_gives_the_samples_of_our_decoder(self, monkeypatch):
+        model, params = loaded(), replace(PARAMS, top_p=0.9, presence_penalty=0.5, stop_strings=("a",))
+        ours = by_key(TransformersEngine(model).sample(REQUESTS, params))
+        monkeypatch.setattr(model.model, "_is_stateful", True)
+        engine = TransformersEngine(model)
+        assert not engine.has_slots
+        assert by_key(engine.sample(REQUESTS, params)) == ours
 
 
 class TestEndsOfTexts:
