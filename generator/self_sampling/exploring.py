@@ -16,10 +16,10 @@ from quorum.generator.self_sampling.buffers import Buffers
 from quorum.generator.self_sampling.recipe import Objective, SelfSamplingRecipe
 from quorum.generator.self_sampling.solution import SolutionSteps, TrainingProblem
 from quorum.models import Request, Sampler, SamplingParams
-from quorum.models.loading import LoadedModel, load_model
-from quorum.models.transformers_engine import WIDTH, TransformersEngine, round_up
+from quorum.models.transformers_engine import TransformersEngine
 from quorum.seeds import sample_seed
-from quorum.training.session import Session, export_weights
+from quorum.training.session import Session
+from quorum.training.validation import live_model
 
 Ids = list[int]
 
@@ -56,29 +56,6 @@ class SolutionTokenizer:
         return self._known[key]
 
 
-def split_groups(groups: Sequence[Sequence[int]], *, tokens: int) -> list[list[int]]:
-    """Put groups of texts into batches of at most `tokens` tokens, padding included, without splitting a group.
-
-    Args:
-        groups: the length of each text in each group.
-
-    Returns:
-        The groups of each batch, with groups of similar length together. A group that is too large gets a batch to
-        itself.
-    """
-    batches: list[list[int]] = []
-    num_texts = longest = 0
-    for group in sorted(range(len(groups)), key=lambda i: max(groups[i])):
-        width = round_up(max(groups[group]), WIDTH)
-        num_texts += len(groups[group])
-        longest = max(longest, width)
-        if not batches or num_texts * longest > tokens:
-            batches.append([])
-            num_texts, longest = len(groups[group]), width
-        batches[-1].append(group)
-    return batches
-
-
 def problem_losses(logprobs_E: Tensor, sizes: Sequence[int], objective: Objective, *, beta: float) -> Tensor:
     """The loss of each problem, [P].
 
@@ -107,31 +84,11 @@ def problem_losses(logprobs_E: Tensor, sizes: Sequence[int], objective: Objectiv
     return -torch.stack([torch.logsumexp(beta * part, dim=0) for part in parts]) / beta
 
 
-EXPORT = "policy"  # folder in `exports/` from which a sharded model is sampled
-
-
 @contextlib.contextmanager
 def policy(session: Session) -> Iterator[Sampler]:
-    """An engine that samples from the current weights. Every process must call this.
-
-    With ZeRO 3 each process holds only a part of the weights. They are then exported, and every process loads the
-    export, which takes extra time at each step.
-    """
-    if any(hasattr(parameter, "ds_id") for parameter in session.base.parameters()):  # sharded by DeepSpeed
-        folder = session.folder.exports / EXPORT
-        export_weights(session, folder)
-        yield TransformersEngine(load_model(str(folder), device=str(session.process.device)), chat=False)
-        session.process.wait_for_all()  # others may still be reading the export
-        return
-    base = session.base
-    was_training = base.training
-    base.eval()  # type: ignore[no-untyped-call]
-    try:
-        with session.autocast():
-            loaded = LoadedModel(base, session.tokenizer, None, EXPORT, session.process.device)
-            yield TransformersEngine(loaded, chat=False)
-    finally:
-        base.train(was_training)
+    """An engine that samples from the current weights. Every process must call this."""
+    with live_model(session) as loaded:
+        yield TransformersEngine(loaded, chat=False)
 
 
 def explore(

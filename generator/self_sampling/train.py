@@ -4,52 +4,55 @@ Source: arXiv:2205.14318, ICLR 2023 version, Alg. 1 and 3.
 """
 
 import math
-import shutil
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from typing import Any
 
-import torch
 from torch import Tensor
 
 from quorum.errors import InputError
-from quorum.generator.sampling import held_out_problems, ids_and_texts
 from quorum.generator.self_sampling.buffers import OUTCOMES, Buffers, merge_files, owner
 from quorum.generator.self_sampling.exploring import (
-    EXPORT,
     Ids,
     SolutionTokenizer,
     explore,
     policy,
     problem_losses,
-    split_groups,
 )
 from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
-from quorum.generator.self_sampling.report import evaluate, write_report
+from quorum.generator.self_sampling.report import PassRates, evaluate, write_report
 from quorum.generator.self_sampling.solution import TrainingProblem, load_training_problems
-from quorum.models.loading import load_model, load_tokenizer
-from quorum.models.model_folder import ModelCard, local_folder, read_card
+from quorum.generator.validation import held_out_problems, ids_and_texts
+from quorum.models.loading import load_tokenizer
+from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.prompts import SolutionPrompt
-from quorum.models.token_trees import Cost, completion_logprobs, cost_of, partition
+from quorum.models.token_trees import NO_MERGING, Cost, cost_of, partition
 from quorum.models.transformers_engine import TransformersEngine
 from quorum.problems import HeldOut, ProblemRow
-from quorum.samples import write_rows
+from quorum.samples import Row, write_rows
 from quorum.training.engine import learning_rate
 from quorum.training.examples import count_steps, mixture, steps_between
-from quorum.training.models import base_model, context_length
+from quorum.training.logprobs import completion_logprobs, input_of
+from quorum.training.models import context_length, model_config, model_source
+from quorum.training.passes import Units
 from quorum.training.processes import Process
 from quorum.training.run_folder import RunFolder, TrainingLog, TrainingState, open_run, seed_step, step_folder
 from quorum.training.session import (
     Session,
-    export_weights,
     load_checkpoint,
     make_card,
     save_checkpoint,
     start_session,
+    starting_model,
     write_model,
 )
+from quorum.training.steps import Job, take_step
+from quorum.training.validation import keep_best, live_model
+
+GROWN_BUFFER = 4  # solutions per problem; the paper ends with 3.4
 
 Group = list[tuple[Ids, Ids]]
 """Prompt and completion of each solution of a problem."""
@@ -76,6 +79,22 @@ def train(recipe: SelfSamplingRecipe, folder: Path, *, overwrite: bool = False) 
     return run_folder.model
 
 
+def job(recipe: SelfSamplingRecipe, folder: RunFolder, process: Process) -> Job:
+    """Prepare the training for a dry run. Memory is counted for buffers that have grown."""
+    run = prepare(recipe, folder, process)
+
+    def problems(numbers: Sequence[int]) -> list[TrainingProblem]:
+        return [run.problems[number] for number in numbers]
+
+    return Job(
+        session=run.session,
+        steps=epoch_steps(run, 0),
+        num_steps=count_steps(recipe.run, partial(epoch_steps, run)),
+        units=lambda numbers: _units(*_parts(run, _groups(run, problems(numbers)))),
+        take_step=lambda numbers: _take_step(run, problems(numbers) * GROWN_BUFFER, recipe.optimizer.lr),
+    )
+
+
 @dataclass(frozen=True)
 class SelfSamplingRun:
     """Everything that the training loop needs.
@@ -98,7 +117,12 @@ class SelfSamplingRun:
     evaluation: Sequence[ProblemRow]
 
     def is_own(self, problem: TrainingProblem) -> bool:
-        return owner(problem.id, self.session.process.num_ranks) == self.session.process.rank
+        return _is_own(problem, self.session.process)
+
+
+def _is_own(problem: TrainingProblem, process: Process) -> bool:
+    """Whether a process samples the problem and keeps its buffer."""
+    return process.is_alone or owner(problem.id, process.num_ranks) == process.rank
 
 
 def prepare(recipe: SelfSamplingRecipe, folder: RunFolder, process: Process) -> SelfSamplingRun:
@@ -110,15 +134,14 @@ def prepare(recipe: SelfSamplingRecipe, folder: RunFolder, process: Process) -> 
     assert recipe.model.from_ is not None
     section = recipe.evaluation
     evaluation = () if section is None else held_out_problems(section.path, limit=section.limit)
-    hf_tokenizer = load_tokenizer(recipe.model.from_)
-    base = base_model(recipe.model, hf_tokenizer, seed=recipe.seed)
-    tokenizer = SolutionTokenizer(hf_tokenizer, max_tokens=context_length(base))
+    source = model_source(recipe.model.from_)
+    hf_tokenizer = load_tokenizer(source)
+    tokenizer = SolutionTokenizer(hf_tokenizer, max_tokens=context_length(model_config(recipe.model, hf_tokenizer)))
     held_out = [*map(HeldOut.read, recipe.disjoint_from), HeldOut.of("the evaluation", ids_and_texts(evaluation))]
-    start = local_folder(recipe.model.from_)
-    prompt = SolutionPrompt.from_card(None if start is None else read_card(start))
+    prompt = SolutionPrompt.from_card(read_card(Path(source)))
     problems = load_training_problems(recipe, prompt, held_out=held_out)
     problems = [problem for problem in problems if tokenizer.pairs(problem, [problem.reference], [])]
-    own = [problem for problem in problems if owner(problem.id, process.num_ranks) == process.rank]
+    own = [problem for problem in problems if _is_own(problem, process)]
     if not own:
         raise InputError(
             f"{recipe.data.path}: {len(problems)} problems fit into the model's context, which is too few for "
@@ -127,10 +150,10 @@ def prepare(recipe: SelfSamplingRecipe, folder: RunFolder, process: Process) -> 
     buffers = Buffers(own, kind=recipe.solutions, with_partial=recipe.partial)
     if recipe.buffers is not None:
         process.say(f"{recipe.buffers}: starting with {buffers.add_file(recipe.buffers):,} more solutions")
-    process.say(f"{len(problems):,} problems with a correct reference solution; {base.num_parameters():,} parameters")
-    cost = cost_of(base)
+    base = starting_model(recipe, hf_tokenizer, process)
     session = start_session(recipe, folder, process, tokenizer=hf_tokenizer, base=base)
-    return SelfSamplingRun(recipe, session, problems, buffers, tokenizer, prompt, cost, evaluation)
+    process.say(f"{len(problems):,} problems with a correct reference solution; {session.num_parameters:,} parameters")
+    return SelfSamplingRun(recipe, session, problems, buffers, tokenizer, prompt, cost_of(base), evaluation)
 
 
 def epoch_steps(run: SelfSamplingRun, epoch: int) -> list[list[int]]:
@@ -149,6 +172,8 @@ def _train(run: SelfSamplingRun) -> None:
     if state.step:
         run.buffers.read(_buffer_files(run, state.step))
     with TrainingLog(session.folder, session.process, first_step=state.step, num_steps=num_steps) as log:
+        if state.awaits_validation:
+            state = _evaluate(run, state, log)
         for step, numbers in steps_between(epoch, state.step, num_steps):
             seed_step(seed=recipe.seed, step=step, rank=session.process.rank)
             problems = [run.problems[number] for number in numbers]
@@ -173,10 +198,10 @@ def _train(run: SelfSamplingRun) -> None:
                 log.write(state.step, values | figures)
                 if state.step == recipe.run.log_every:
                     _warn_if_all_failed(figures, log)
+            if is_last or evaluates or state.step % recipe.run.checkpoint_every == 0:
+                state = save_checkpoint(session, state, validates=evaluates, save_more=partial(_write_buffers, run))
             if evaluates:
                 state = _evaluate(run, state, log)
-            if is_last or evaluates or state.step % recipe.run.checkpoint_every == 0:
-                save_checkpoint(session, state, save_more=partial(_write_buffers, run))
     if session.process.is_first:
         _write_results(run, num_steps)
     write_model(session, state, _card(run, state))
@@ -184,22 +209,32 @@ def _train(run: SelfSamplingRun) -> None:
 
 def _take_step(run: SelfSamplingRun, problems: list[TrainingProblem], lr: float) -> tuple[float, float, int]:
     """Update the weights once; return the mean loss over problems, the gradient norm and the number of tokens."""
-    engine, process = run.session.engine, run.session.process
-    groups = [_group(run, problem) for problem in problems if run.is_own(problem)]
-    sizes = [_row_lengths(group, run.cost) for group in groups]
-    batches = split_groups(sizes, tokens=run.recipe.batch.micro_tokens) if groups else []
-    num_batches = int(process.largest(len(batches)))
-    losses = []
-    for number in range(num_batches):
-        if number < len(batches):
-            loss = _losses(run, [groups[group] for group in batches[number]]).sum() / len(problems)
-        else:  # every process takes part in each exchange of gradients, so this one needs an extra batch with weight 0
-            loss = _losses(run, [_group(run, next(filter(run.is_own, run.problems)))]).sum() * 0.0
-        engine.backward(loss, last=number == num_batches - 1)
-        losses.append(loss.detach())
-    norm = engine.step(lr)
-    num_tokens = process.total(sum(len(prompt) + len(completion) for group in groups for prompt, completion in group))
-    return process.total(float(torch.stack(losses).sum())), norm, int(num_tokens)
+    session, objective = run.session, run.recipe.objective
+    groups = _groups(run, problems)
+    parts, cost = _parts(run, groups)
+
+    def loss_of(chosen: list[int]) -> Tensor:
+        logprobs_E = completion_logprobs(
+            session.engine.model,
+            session.output_layer,
+            [parts[i] for i in chosen],
+            cost=cost,
+            device=session.process.device,
+            dtype=session.dtype,
+            width_multiple=session.width_multiple,
+        )
+        sizes = [len(parts[i]) for i in chosen]
+        return problem_losses(logprobs_E, sizes, objective, beta=run.recipe.beta).sum() / len(problems)
+
+    loss, norm = take_step(session, _units(parts, cost), loss_of, lr=lr)
+    return loss, norm, sum(len(prompt) + len(completion) for group in groups for prompt, completion in group)
+
+
+def _groups(run: SelfSamplingRun, problems: list[TrainingProblem]) -> list[Group]:
+    """The solutions of a step's problems, collected from the processes that own them."""
+    own = {problem.id: _group(run, problem) for problem in problems if run.is_own(problem)}
+    groups = {name: group for part in run.session.process.gathered(own) for name, group in part.items()}
+    return [groups[problem.id] for problem in problems]
 
 
 def _group(run: SelfSamplingRun, problem: TrainingProblem) -> Group:
@@ -210,46 +245,53 @@ def _group(run: SelfSamplingRun, problem: TrainingProblem) -> Group:
     return run.tokenizer.pairs(problem, buffer.correct, buffer.partial)
 
 
-def _row_lengths(group: Group, cost: Cost) -> list[int]:
-    """The length of each row that a problem's solutions take up, after merging their common beginnings."""
-    return [
-        num_nodes for _, num_nodes in partition([(*prompt, *completion) for prompt, completion in group], cost=cost)
-    ]
+def _parts(run: SelfSamplingRun, groups: list[Group]) -> tuple[list[Group], Cost]:
+    """The solutions that must stay in one pass, and the cost by which they are merged into rows.
+
+    All rows of a pass have the same kind of attention mask, so if one solution is too long to merge, none is merged.
+    """
+    longest = max(len(input_of(pair)) for group in groups for pair in group)
+    cost = run.cost if longest <= run.cost.max_nodes else NO_MERGING
+    if run.recipe.objective in ("mml", "beta-mml"):  # the others are sums over solutions
+        return groups, cost
+    return [[group[i] for i in members] for group in groups for members, _ in _rows(group, cost)], cost
 
 
-def _losses(run: SelfSamplingRun, groups: list[Group]) -> Tensor:
-    """The loss of each problem of a batch, [P]."""
-    session, pairs = run.session, [pair for group in groups for pair in group]
-    with session.autocast():
-        logprobs_E = completion_logprobs(
-            session.engine.model,
-            session.output_layer,
-            pairs,
-            cost=run.cost,
-            device=session.process.device,
-            dtype=session.dtype,
-        )
-    return problem_losses(logprobs_E, [len(group) for group in groups], run.recipe.objective, beta=run.recipe.beta)
+def _units(parts: list[Group], cost: Cost) -> Units:
+    return [[num_nodes for _, num_nodes in _rows(part, cost)] for part in parts]
+
+
+def _rows(group: Group, cost: Cost) -> list[tuple[list[int], int]]:
+    """The solutions in each row after merging their common beginnings, and the row's length."""
+    return partition([input_of(pair) for pair in group], cost=cost)
 
 
 def _evaluate(run: SelfSamplingRun, state: TrainingState, log: TrainingLog) -> TrainingState:
-    """Export the weights and measure their pass@k in the first process."""
+    """Measure pass@k, with some problems in each process, and keep the weights if they are the best so far."""
     session, section = run.session, run.recipe.evaluation
     assert section is not None
-    folder = step_folder(session.folder.exports, state.step)
-    export_weights(session, folder, card=_card(run, state))
-    accuracy = 0.0
+    name = step_folder(session.folder.exports, state.step).name
+
+    def results(own: Sequence[ProblemRow]) -> list[Any]:
+        with live_model(session, card=_card(run, state)) as loaded:
+            engine = TransformersEngine(loaded)
+            rates, rows = evaluate(engine, own, section, run.prompt, kind=run.recipe.solutions, name=name)
+        lines, size = [row.to_json() for row in rows], section.num_samples + 1
+        samples = [lines[start : start + size] for start in range(0, len(lines), size)]
+        return list(zip(rates.best, rates.correct, rates.unique, samples, strict=True))
+
+    best, correct, unique, samples = map(list, zip(*session.process.map(results, run.evaluation), strict=True))
+    rates = PassRates(section.num_samples, best, correct, unique)
+    figures = rates.means()
+    accuracy = figures["validation_accuracy"]
+    if section.best_k is not None:
+        accuracy = math.fsum(rates.pass_at(section.best_k)) / len(run.evaluation)
     if session.process.is_first:
-        engine = TransformersEngine(load_model(str(folder), kind="generator"))
-        rates, rows = evaluate(engine, run.evaluation, section, run.prompt, kind=run.recipe.solutions, name=folder.name)
-        figures = rates.means()
-        accuracy = figures["validation_accuracy"]
-        if section.best_k is not None:
-            accuracy = math.fsum(rates.pass_at(section.best_k)) / len(run.evaluation)
-        write_rows(rows, session.folder.evaluations / f"{folder.name}.jsonl.gz")
-        log.write(state.step, figures)
-        log.say(f"step {state.step:,}: " + ", ".join(f"{name} {value:.1%}" for name, value in figures.items()))
-    return state.after_validation(session.process.total(accuracy))
+        rows = (Row.model_validate_json(line) for lines in samples for line in lines)
+        write_rows(rows, session.folder.evaluations / f"{name}.jsonl.gz")
+    log.write(state.step, figures)
+    log.say(f"step {state.step:,}: " + ", ".join(f"{name} {value:.1%}" for name, value in figures.items()))
+    return keep_best(session, state, accuracy, card=partial(_card, run))
 
 
 def _buffer_figures(run: SelfSamplingRun) -> dict[str, float]:
@@ -284,7 +326,6 @@ def _write_results(run: SelfSamplingRun, num_steps: int) -> None:
     """Write the buffers of all processes to one file, and the report."""
     folder = run.session.folder
     merge_files(_buffer_files(run, num_steps), folder.buffers, problems=run.problems)
-    shutil.rmtree(folder.exports / EXPORT, ignore_errors=True)
     write_report(folder.metrics, folder.buffers, folder.report, recipe=run.recipe)
 
 

@@ -3,6 +3,7 @@
 import itertools
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +12,7 @@ from transformers import PreTrainedTokenizerBase
 from quorum.errors import InputError, RowError
 from quorum.generator.ssft.recipe import SourceSection, SsftRecipe
 from quorum.models.prompts import DEFAULT_VERDICT, TRAINED_PROMPT, SolutionPrompt
+from quorum.models.replies import REASONING_KEYS, chat_texts, reply_text
 from quorum.problems import HeldOut, checked
 from quorum.problems.templates import PLACEHOLDER, PROMPTS, question_in
 from quorum.programs.solutions import is_program
@@ -18,6 +20,7 @@ from quorum.samples.columns import column_named
 from quorum.samples.parse import parse_object, shown_keys
 from quorum.samples.sources import data_files, raw_records
 from quorum.training.examples import Examples, joined, to_examples
+from quorum.training.processes import Process
 from quorum.types import Solutions
 
 # names of the problem and the solution in other tools' rows; the first pair that fits is used
@@ -41,6 +44,7 @@ class TrainingRow:
         prompt: the text before the completion; None for a multi-turn chat, which needs a chat template.
         turns: the same as (role, text) pairs for a chat template.
         completion: the text to learn.
+        reasoning: what a reasoning model thought before it, which is learned too.
     """
 
     place: str
@@ -48,6 +52,7 @@ class TrainingRow:
     prompt: str | None
     turns: tuple[tuple[str, str], ...]
     completion: str
+    reasoning: str | None = None
 
 
 def read_training_rows(source: SourceSection, prompt: SolutionPrompt = TRAINED_PROMPT) -> Iterator[TrainingRow]:
@@ -77,12 +82,12 @@ def _row(record: dict[str, Any], source: SourceSection, asked: SolutionPrompt, p
             "source's `fields`, or convert the row.",
         )
     if fields is None and "messages" in record:
-        return _chat(_messages(record["messages"], path, line), asked, place)
+        return _chat(record["messages"], asked, path, line)
     if fields is None and isinstance(record.get("prompt"), list):  # as `quorum export` writes it
-        return _chat(_messages([*record["prompt"], *(record.get("completion") or ())], path, line), asked, place)
+        return _chat([*record["prompt"], *(record.get("completion") or ())], asked, path, line)
     if fields is None and "prompt" in record and "completion" in record:
         prompt, completion = (_text(record, name, path, line) for name in ("prompt", "completion"))
-        return TrainingRow(place, None, prompt, (("user", prompt),), completion)
+        return TrainingRow(place, None, prompt, (("user", prompt),), completion, _reasoning(record))
     names = _names(record, fields, path, line)
     problem, solution = (_text(record, name, path, line) for name in names)
     if fields is None and names[0] == "instruction" and record.get("input"):
@@ -91,7 +96,14 @@ def _row(record: dict[str, Any], source: SourceSection, asked: SolutionPrompt, p
         prompt = DEFAULT_VERDICT.head(problem)
         return TrainingRow(place, problem, prompt, (("user", prompt),), f" {solution}")
     request = asked.request(problem, ())  # the same as in sampling
-    return TrainingRow(place, problem, request.prompt, request.messages, solution)
+    reasoning = _reasoning(record) if fields is None or names[1] == "generation" else None
+    return TrainingRow(place, problem, request.prompt, request.messages, solution, reasoning)
+
+
+def _reasoning(record: dict[str, Any]) -> str | None:
+    """The reasoning that a row or a message keeps apart from its solution."""
+    texts = (record.get(key) for key in REASONING_KEYS)
+    return next((text.strip() for text in texts if isinstance(text, str) and text.strip()), None)
 
 
 def _names(record: dict[str, Any], fields: dict[str, str] | None, path: Path, line: int) -> tuple[str, str]:
@@ -114,12 +126,12 @@ def _names(record: dict[str, Any], fields: dict[str, str] | None, path: Path, li
     )
 
 
-def _chat(turns: list[tuple[str, str]], asked: SolutionPrompt, place: str) -> TrainingRow:
+def _chat(messages: Any, asked: SolutionPrompt, path: Path, line: int) -> TrainingRow:
     """A chat. A single question and answer also works without a chat template, as a problem."""
-    *before, (_, completion) = turns
+    *before, (_, completion) = _messages(messages, path, line)
     problem = before[0][1] if len(before) == 1 else None
     prompt = None if problem is None else replace(asked, examples=()).request(problem, ()).prompt
-    return TrainingRow(place, problem, prompt, tuple(before), completion)
+    return TrainingRow(f"{path}:{line}", problem, prompt, tuple(before), completion, _reasoning(messages[-1]))
 
 
 def _text(record: dict[str, Any], name: str, path: Path, line: int) -> str:
@@ -143,7 +155,7 @@ def _messages(messages: object, path: Path, line: int) -> list[tuple[str, str]]:
 
 TOKENIZER_ROWS = 100_000  # rows per source that a new tokenizer is trained on
 ROWS_TO_RECOGNIZE = 20  # of each source, to find out whether they are programs
-ROWS_PER_CALL = 4096
+ROWS_PER_CALL = 512
 
 Ids = list[int]
 
@@ -169,6 +181,7 @@ def load_data(
     context: int | None,
     held_out: Sequence[HeldOut],
     prompt: SolutionPrompt = TRAINED_PROMPT,
+    process: Process | None = None,
 ) -> SsftData:
     """Read and tokenize every source.
 
@@ -176,6 +189,7 @@ def load_data(
         context: the model's context length; None means unlimited.
         held_out: validation and test problems.
         prompt: what comes before each solution.
+        process: shares the tokenizing with the other processes of its run.
 
     Raises:
         InputError: a file or row is invalid, a row is too long, a source is empty, or it contains a held-out problem.
@@ -189,6 +203,7 @@ def load_data(
             chat=recipe.chat,
             max_tokens=recipe.length.limit(context),
             skip_too_long=recipe.length.skip_too_long,
+            process=process,
         )
         if not len(part):
             reason = f" All {len(skipped):,} rows are longer than the context." if skipped else ""
@@ -205,6 +220,7 @@ def tokenize(
     chat: bool,
     max_tokens: int | None,
     skip_too_long: bool,
+    process: Process | None = None,
 ) -> tuple[Examples, list[str]]:
     """Tokenize rows. Prompts are tokenized separately, as in sampling; completions end with end-of-sequence.
 
@@ -219,10 +235,18 @@ def tokenize(
     Raises:
         InputError: a row is too long, or needs a chat template.
     """
+    if chat and tokenizer.chat_template is None:
+        raise InputError("chat: this tokenizer has no chat template. Set `chat: false`.")
     too_long: list[str] = []
+    ids_of = partial(_chat_ids if chat else _plain_ids, tokenizer)
+
+    def with_ids() -> Iterator[tuple[TrainingRow, tuple[Ids, Ids]]]:
+        iterator = iter(rows)
+        while chunk := list(itertools.islice(iterator, ROWS_PER_CALL)):
+            yield from zip(chunk, ids_of(chunk) if process is None else process.map(ids_of, chunk), strict=True)
 
     def fitting() -> Iterator[tuple[Ids, Ids]]:
-        for row, prompt, completion in (_chat_ids if chat else _plain_ids)(rows, tokenizer):
+        for row, (prompt, completion) in with_ids():
             length = len(prompt) + len(completion)
             if max_tokens is None or length <= max_tokens:
                 yield prompt, completion
@@ -270,7 +294,7 @@ def tokenizer_texts(recipe: SsftRecipe) -> Iterator[str]:
     """The texts for training a new tokenizer: the first rows of each source."""
     for source in recipe.data:
         for row in itertools.islice(read_training_rows(source, recipe.solution_prompt), TOKENIZER_ROWS):
-            yield prompt_text(row) + row.completion
+            yield prompt_text(row) + _plain_completion(row)
 
 
 def checked_rows(
@@ -295,38 +319,26 @@ def _user_turns(row: TrainingRow) -> list[str]:
     return [text for role, text in row.turns if role == "user"]
 
 
-def _plain_ids(
-    rows: Iterable[TrainingRow], tokenizer: PreTrainedTokenizerBase
-) -> Iterator[tuple[TrainingRow, Ids, Ids]]:
-    iterator = iter(rows)
-    while chunk := list(itertools.islice(iterator, ROWS_PER_CALL)):
-        prompts = tokenizer([prompt_text(row) for row in chunk])["input_ids"]
-        completions = tokenizer([row.completion for row in chunk], add_special_tokens=False)["input_ids"]
-        for row, prompt, completion in zip(chunk, prompts, completions, strict=True):
-            yield row, prompt, [*completion, tokenizer.eos_token_id]
+def _plain_completion(row: TrainingRow) -> str:
+    return reply_text(row.completion, row.reasoning, prompt=prompt_text(row))
 
 
-def _chat_ids(
-    rows: Iterable[TrainingRow], tokenizer: PreTrainedTokenizerBase
-) -> Iterator[tuple[TrainingRow, Ids, Ids]]:
-    if tokenizer.chat_template is None:
-        raise InputError("chat: this tokenizer has no chat template. Set `chat: false`.")
-    for row in rows:
-        prompt = _chat_text(tokenizer, row.turns, add_generation_prompt=True)
-        whole = _chat_text(tokenizer, (*row.turns, ("assistant", row.completion)), add_generation_prompt=False)
-        completion = whole[len(prompt) :] if whole.startswith(prompt) else row.completion
-        prompt_ids, ids = (tokenizer(text, add_special_tokens=False)["input_ids"] for text in (prompt, completion))
-        eos = tokenizer.eos_token_id
-        if eos in ids:  # drop what the template adds after the end of the turn
-            yield row, prompt_ids, ids[: len(ids) - ids[::-1].index(eos)]
-        else:
-            yield row, prompt_ids, [*ids, eos]
+def _plain_ids(tokenizer: PreTrainedTokenizerBase, rows: Sequence[TrainingRow]) -> list[tuple[Ids, Ids]]:
+    prompts = _ids(tokenizer, [prompt_text(row) for row in rows], special=True)
+    completions = _ids(tokenizer, [_plain_completion(row) for row in rows], special=False)
+    return [(prompt, [*ids, tokenizer.eos_token_id]) for prompt, ids in zip(prompts, completions, strict=True)]
 
 
-def _chat_text(
-    tokenizer: PreTrainedTokenizerBase, turns: Sequence[tuple[str, str]], *, add_generation_prompt: bool
-) -> str:
-    messages = [{"role": role, "content": text} for role, text in turns]
-    text = tokenizer.apply_chat_template(messages, add_generation_prompt=add_generation_prompt, tokenize=False)
-    assert isinstance(text, str)
-    return text
+def _chat_ids(tokenizer: PreTrainedTokenizerBase, rows: Sequence[TrainingRow]) -> list[tuple[Ids, Ids]]:
+    texts = [chat_texts(tokenizer, row.turns, row.completion, row.reasoning) for row in rows]
+    prompts, replies = (_ids(tokenizer, [pair[side] for pair in texts], special=False) for side in (0, 1))
+    return [(prompt, _ended(ids, tokenizer.eos_token_id)) for prompt, ids in zip(prompts, replies, strict=True)]
+
+
+def _ended(ids: Ids, eos: int) -> Ids:
+    """The tokens up to end-of-sequence, without what a template adds after it."""
+    return ids[: len(ids) - ids[::-1].index(eos)] if eos in ids else [*ids, eos]
+
+
+def _ids(tokenizer: PreTrainedTokenizerBase, texts: list[str], *, special: bool) -> list[Ids]:
+    return tokenizer(texts, add_special_tokens=special)["input_ids"] if texts else []

@@ -49,7 +49,9 @@ class ValidationSection(Section):
 class PackedBatchSection(BatchSection):
     """Number of tokens per step and per forward pass, and how texts are put into rows."""
 
-    packing: bool = Field(default=False, description="put several texts in one row instead of padding")
+    packing: bool = Field(
+        default=False, description="put several texts in one row instead of padding; best with flash attention"
+    )
 
 
 class SsftRecipe(TrainingRecipe):

@@ -2,42 +2,40 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
-import torch
+from torch import Tensor
 from transformers import PreTrainedTokenizerBase
 
-from quorum.generator.sampling import greedy_accuracy, held_out_problems, ids_and_texts, pass_rate
+from quorum.generator.sample_batch import SamplingPlan
 from quorum.generator.ssft.data import SsftData, learned_solutions, load_data, tokenizer_texts, trained_prompt
-from quorum.generator.ssft.recipe import SsftRecipe, ValidationSection
+from quorum.generator.ssft.recipe import SsftRecipe
+from quorum.generator.validation import held_out_problems, ids_and_texts, pass_rate
 from quorum.models import SamplingParams
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
 from quorum.models.prompts import DEFAULT_VERDICT, SolutionPrompt
 from quorum.problems import HeldOut, ProblemRow, read_examples
 from quorum.samples.write import atomic_folder
-from quorum.training.engine import check_packing, completion_loss, learning_rate
-from quorum.training.examples import (
-    StepPlan,
-    TokenBatch,
-    batches_of_rank,
-    collate,
-    collate_packed,
-    count_steps,
-    steps_between,
-)
-from quorum.training.models import base_model, context_length, train_bpe
+from quorum.training.engine import learning_rate
+from quorum.training.examples import StepPlan, TokenBatch, collate, collate_packed, count_steps, steps_between
+from quorum.training.logprobs import check_packing, completion_loss
+from quorum.training.models import context_length, model_config, model_source, train_bpe
+from quorum.training.passes import Units
 from quorum.training.processes import Process
-from quorum.training.run_folder import RunFolder, TrainingLog, TrainingState, open_run, seed_step, step_folder
+from quorum.training.run_folder import RunFolder, TrainingLog, TrainingState, open_run, seed_step
 from quorum.training.session import (
     Session,
-    export_weights,
     load_checkpoint,
     make_card,
     save_checkpoint,
     start_session,
+    starting_model,
     write_model,
 )
+from quorum.training.steps import Job, take_step
+from quorum.training.validation import keep_best
 
 
 def train(recipe: SsftRecipe, folder: Path, *, overwrite: bool = False) -> Path:
@@ -61,6 +59,18 @@ def train(recipe: SsftRecipe, folder: Path, *, overwrite: bool = False) -> Path:
     return run_folder.model
 
 
+def job(recipe: SsftRecipe, folder: RunFolder, process: Process) -> Job:
+    """Prepare the training for a dry run."""
+    run = _prepare(recipe, folder, process)
+    return Job(
+        session=run.session,
+        steps=run.plan.epoch(0),
+        num_steps=count_steps(recipe.run, run.plan.epoch),
+        units=partial(_units, run),
+        take_step=lambda rows: _take_step(run, 0, rows, recipe.optimizer.lr),
+    )
+
+
 @dataclass(frozen=True)
 class SsftRun:
     """Everything that the training loop needs."""
@@ -68,6 +78,7 @@ class SsftRun:
     recipe: SsftRecipe
     session: Session
     data: SsftData
+    plan: StepPlan
     prompt: SolutionPrompt
     validation: Sequence[ProblemRow]
 
@@ -76,39 +87,41 @@ def _prepare(recipe: SsftRecipe, folder: RunFolder, process: Process) -> SsftRun
     section = recipe.validation
     validation = () if section is None else held_out_problems(section.path, limit=section.limit)
     tokenizer = _load_tokenizer(recipe, folder, process)
-    base = base_model(recipe.model, tokenizer, seed=recipe.seed)
+    context = context_length(model_config(recipe.model, tokenizer))
     held_out = [*map(HeldOut.read, recipe.disjoint_from), HeldOut.of("validation", ids_and_texts(validation))]
     solutions = learned_solutions(recipe)
     examples = read_examples(recipe.examples, held_out=held_out, solutions=solutions)
     prompt = replace(recipe.solution_prompt, examples=examples, solutions=solutions)
-    data = load_data(recipe, tokenizer, context=context_length(base), held_out=held_out, prompt=prompt)
+    data = load_data(recipe, tokenizer, context=context, held_out=held_out, prompt=prompt, process=process)
+    base = starting_model(recipe, tokenizer, process)
+    session = start_session(recipe, folder, process, tokenizer=tokenizer, base=base)
     process.say(
-        f"{len(data.examples):,} examples, {len(data.examples.flat):,} tokens; {base.num_parameters():,} parameters"
+        f"{len(data.examples):,} examples, {len(data.examples.flat):,} tokens; {session.num_parameters:,} parameters"
     )
     if data.too_long:
         process.say(f"left out {len(data.too_long):,} rows longer than the context, the first at {data.too_long[0]}")
     if recipe.batch.packing:
-        check_packing(base, data.examples, width=context_length(base) or data.examples.longest)
-    session = start_session(recipe, folder, process, tokenizer=tokenizer, base=base)
-    return SsftRun(recipe, session, data, prompt, validation)
+        check_packing(base, data.examples)
+    weights = [source.weight for source in recipe.data]
+    plan = StepPlan(data.examples.lengths, data.sizes, weights, recipe.batch.tokens, recipe.seed)
+    return SsftRun(recipe, session, data, plan, prompt, validation)
 
 
 def _train(run: SsftRun) -> None:
     """The training loop."""
-    recipe, session, validation = run.recipe, run.session, run.recipe.validation
-    lengths = run.data.examples.lengths
-    weights = [source.weight for source in recipe.data]
-    plan = StepPlan(lengths, run.data.sizes, weights, recipe.batch.tokens, recipe.seed)
+    recipe, session, plan, validation = run.recipe, run.session, run.plan, run.recipe.validation
     num_steps = count_steps(recipe.run, plan.epoch)
     state = load_checkpoint(session)
     with TrainingLog(session.folder, session.process, first_step=state.step, num_steps=num_steps) as log:
+        if state.awaits_validation:
+            state = _validate(run, state, log)
         for step, rows in steps_between(plan.epoch, state.step, num_steps):
             if validation and validation.patience and state.num_worse >= validation.patience:
                 log.say(f"stopping: no improvement in {state.num_worse} validations since step {state.best_step:,}")
                 break
             lr = learning_rate(recipe.optimizer, step, num_steps=num_steps)
             loss, norm = _take_step(run, step, rows, lr)
-            num_tokens = sum(lengths[row] for row in rows)
+            num_tokens = sum(plan.lengths[row] for row in rows)
             state = state.after_step(loss=loss, num_tokens=num_tokens)
             rate = log.show(state.step, loss=loss, num_tokens=num_tokens)
 
@@ -116,10 +129,10 @@ def _train(run: SsftRun) -> None:
             validates = validation is not None and (is_last or state.step % validation.every == 0)
             if is_last or state.step % recipe.run.log_every == 0:
                 log.write(state.step, {"loss": loss, "lr": lr, "gradient_norm": norm, "tokens_per_s": rate})
+            if is_last or validates or state.step % recipe.run.checkpoint_every == 0:
+                state = save_checkpoint(session, state, validates=validates)
             if validates:
                 state = _validate(run, state, log)
-            if is_last or validates or state.step % recipe.run.checkpoint_every == 0:
-                save_checkpoint(session, state)
     write_model(session, state, _card(run, state))
 
 
@@ -128,46 +141,39 @@ def _take_step(run: SsftRun, step: int, rows: Sequence[int], lr: float) -> tuple
     session, examples = run.session, run.data.examples
     seed_step(seed=run.recipe.seed, step=step, rank=session.process.rank)
     num_targets = examples.num_targets(rows)
-    batches = batches_of_rank(rows, examples.lengths, run.recipe.batch, session.process)
-    losses = []
-    for number, (batch_rows, weight) in enumerate(batches, 1):
-        with session.autocast():
-            batch = _collate(run, batch_rows)
-            loss = weight * completion_loss(session.engine.model, session.output_layer, batch, num_targets=num_targets)
-        session.engine.backward(loss, last=number == len(batches))
-        losses.append(loss.detach())
-    norm = session.engine.step(lr)
-    return session.process.total(float(torch.stack(losses).sum())), norm
+
+    def loss_of(chosen: list[int]) -> Tensor:
+        batch = _collate(run, [rows[i] for i in chosen]).to(session.process.device)
+        return completion_loss(session.engine.model, session.output_layer, batch, num_targets=num_targets)
+
+    return take_step(session, _units(run, rows), loss_of, lr=lr)
+
+
+def _units(run: SsftRun, rows: Sequence[int]) -> Units:
+    return [[run.plan.lengths[row]] for row in rows]
 
 
 def _collate(run: SsftRun, rows: Sequence[int]) -> TokenBatch:
-    examples, device = run.data.examples, run.session.process.device
-    if run.recipe.batch.packing:
-        width = context_length(run.session.base) or examples.longest
-        return collate_packed(examples, rows, width=width).to(device)
-    return collate(examples, rows).to(device)
+    """Flash attention keeps packed texts apart for free. Other kernels compute whole rows, so those stay short."""
+    examples, multiple = run.data.examples, run.session.width_multiple
+    if not run.recipe.batch.packing:
+        return collate(examples, rows, width_multiple=multiple)
+    has_flash = (run.recipe.model.attention or "").startswith("flash") and not run.session.process.is_dry
+    width = (sum if has_flash else max)([examples.length(row) for row in rows])
+    return collate_packed(examples, rows, width=width, width_multiple=multiple)
 
 
 def _validate(run: SsftRun, state: TrainingState, log: TrainingLog) -> TrainingState:
-    """Export the weights and measure their accuracy in the first process."""
-    session, section = run.session, run.recipe.validation
+    """Measure the greedy Pass@1 or the Pass@N, and keep the weights if they are the best so far."""
+    section, card = run.recipe.validation, _card(run, state)
     assert section is not None
-    folder = step_folder(session.folder.exports, state.step)
-    export_weights(session, folder, card=_card(run, state))
-    accuracy = 0.0
-    if session.process.is_first:
-        accuracy = _accuracy(folder, run.validation, section)
-    state = state.after_validation(session.process.total(accuracy))
+    params = SamplingParams(section.temperature if section.num_samples > 1 else 0.0, max_tokens=section.max_tokens)
+    plan = SamplingPlan(num_samples=section.num_samples, params=params, prompt=SolutionPrompt.from_card(card))
+    accuracy = pass_rate(run.session, card, run.validation, plan)
     log.write(state.step, {"validation_accuracy": accuracy})
+    state = keep_best(run.session, state, accuracy, card=partial(_card, run))
     log.say(f"step {state.step:,}: validation accuracy {accuracy:.1%}, best {state.best_accuracy:.1%}")
     return state
-
-
-def _accuracy(model: Path, problems: Sequence[ProblemRow], section: ValidationSection) -> float:
-    if section.num_samples == 1:
-        return greedy_accuracy(model, problems, max_tokens=section.max_tokens)
-    params = SamplingParams(section.temperature, max_tokens=section.max_tokens)
-    return pass_rate(model, problems, params, num_samples=section.num_samples)
 
 
 def _card(run: SsftRun, state: TrainingState) -> ModelCard:
@@ -192,11 +198,11 @@ def _card(run: SsftRun, state: TrainingState) -> ModelCard:
 def _load_tokenizer(recipe: SsftRecipe, folder: RunFolder, process: Process) -> PreTrainedTokenizerBase:
     """The model's own tokenizer, the one named in the recipe, or a new one, which is trained once and kept."""
     section = recipe.tokenizer
-    name = recipe.model.from_ if section is None else section.from_
-    if name is not None:
-        return load_tokenizer(name)
+    if section is None:
+        return load_tokenizer(model_source(recipe.model.from_ or ""))
+    if section.from_ is not None:
+        return load_tokenizer(section.from_)
     if process.is_first and not folder.tokenizer.exists():
-        assert section is not None
         assert section.vocab_size is not None
         trained = train_bpe(tokenizer_texts(recipe), section.vocab_size)
         with atomic_folder(folder.tokenizer) as part:

@@ -3,19 +3,31 @@
 import argparse
 import importlib
 import itertools
-import os
+import json
 import shlex
 import sys
+import tempfile
 from collections import defaultdict
 from collections.abc import Iterator
+from functools import partial
+from importlib import resources
 from pathlib import Path
+from typing import Any
 
 from quorum.commands.files import check_file, check_not_read
-from quorum.commands.options import add_device_argument, add_grade_arguments, add_limit_argument, sample_options
+from quorum.commands.options import (
+    add_device_argument,
+    add_grade_arguments,
+    add_limit_argument,
+    positive,
+    sample_options,
+)
+from quorum.errors import InputError, unknown
 from quorum.reranking.naming import counted
 from quorum.terminal import Progress, inert
 
-# name -> (package, recipe class, help). The package's `train` module has `train(recipe, folder, *, overwrite)`.
+# name -> (package, recipe class, help). The package's `train` module has `train(recipe, folder, *, overwrite)`,
+# and unless it is a pipeline, `job(recipe, folder, process)` for dry runs.
 TRAINERS = {
     "ssft": ("quorum.generator.ssft", "SsftRecipe", "a generator on solutions (supervised fine-tuning)"),
     "evaluator": ("quorum.evaluator", "EvaluatorRecipe", "an evaluator on graded samples"),
@@ -36,6 +48,7 @@ TRAINERS = {
     ),
 }
 
+PIPELINES = ("self-training", "sequential")
 ENOUGH_PROBLEMS = 200  # for a probe
 SAMPLE_WITH = "Solve problems with it: quorum sample problems.jsonl --generator {} --n 16 -o samples.jsonl"
 SCORE_WITH = "Score samples with it: quorum score samples.jsonl --evaluator {} -o scored.jsonl"
@@ -44,6 +57,7 @@ RERANKER = "an evaluator on graded samples in seconds, without a model: it check
 PROBE = "an evaluator on graded samples without changing its model, which only reads them once (a probe)"
 EXAMPLES = (
     "quorum train ssft --config recipes/arith-ssft.yaml -o runs/generator",
+    "quorum train sequential --config math-sequential-8x80gb --dry-run --gpus 8 --gpu-memory 80",
     "quorum train reranker samples.jsonl -o reranker",
     "quorum train probe samples.jsonl --model Qwen/Qwen2.5-7B-Instruct -o runs/probe",
 )
@@ -52,20 +66,7 @@ EXAMPLES = (
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     subparsers = parser.add_subparsers(dest="trainer", required=True, metavar="TRAINER")
     for name, (_, _, text) in TRAINERS.items():
-        trainer = subparsers.add_parser(name, help=text, description=f"Train {text}.")
-        trainer.add_argument("--config", type=Path, required=True, metavar="FILE", help="the recipe, a YAML file")
-        trainer.add_argument(
-            "--set",
-            dest="overrides",
-            action="append",
-            default=[],
-            metavar="KEY.KEY=VALUE",
-            help="change a setting of the recipe, such as optimizer.lr=0.001; repeatable",
-        )
-        trainer.add_argument(
-            "-o", "--output", type=Path, required=True, metavar="DIR", help="folder of the run; run again to resume"
-        )
-        trainer.add_argument("--overwrite", action="store_true", help="start over (default: resume)")
+        _add_recipe_arguments(subparsers.add_parser(name, help=text, description=f"Train {text}."), name)
     probe = subparsers.add_parser("probe", help=PROBE, description=f"Train {PROBE}.")
     probe.add_argument(
         "files", nargs="+", type=Path, metavar="FILE", help=f"graded samples of {ENOUGH_PROBLEMS} problems or more"
@@ -93,26 +94,136 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_grade_arguments(reranker)
 
 
+def _add_recipe_arguments(parser: argparse.ArgumentParser, trainer: str) -> None:
+    is_evaluator = trainer == "evaluator"
+    if is_evaluator:
+        parser.add_argument("files", nargs="*", type=Path, metavar="FILE", help="graded samples; with --model")
+        parser.add_argument("--model", metavar="MODEL", help="model to start from: folder or Hugging Face name")
+    parser.add_argument(
+        "--config",
+        type=Path,
+        required=not is_evaluator,
+        metavar="FILE",
+        help="the recipe: a YAML file, or the name of one that comes with Quorum",
+    )
+    parser.add_argument(
+        "--set",
+        dest="overrides",
+        action="append",
+        default=[],
+        metavar="KEY.KEY=VALUE",
+        help="change a setting of the recipe, such as optimizer.lr=0.001; repeatable",
+    )
+    parser.add_argument("-o", "--output", type=Path, metavar="DIR", help="folder of the run; run again to resume")
+    parser.add_argument("--overwrite", action="store_true", help="start over (default: resume)")
+    parser.add_argument(
+        "--gpus",
+        type=positive,
+        metavar="N",
+        help=f"GPUs to use, or processes on a machine without any (default: {'all' if trainer in PIPELINES else 1})",
+    )
+    parser.add_argument(
+        "--dry-run",
+        action="store_true",
+        help="check data and model, and count steps and memory per GPU; needs neither weights nor a GPU",
+    )
+    parser.add_argument(
+        "--gpu-memory",
+        type=positive,
+        metavar="GB",
+        help="with --dry-run: memory of one GPU; names settings that fit if these do not",
+    )
+
+
 def run(args: argparse.Namespace) -> int:
     """Train, or resume an interrupted run, and print the model's folder."""
     if args.trainer == "reranker":
         return _train_reranker(args)
     if args.trainer == "probe":
         return _train_probe(args)
+    if args.gpu_memory is not None and not args.dry_run:
+        raise InputError("--gpu-memory only works with --dry-run. Add that, or remove it.")
+    if args.output is None and not args.dry_run:
+        raise InputError("the run needs a folder. Name one with -o, or check the recipe with --dry-run.")
+    recipe = _recipe(args)
+    return _dry_run(args, recipe) if args.dry_run else _train(args, recipe)
+
+
+def _recipe(args: argparse.Namespace) -> Any:
+    """The recipe with its overrides, and with files in place of named problem sets."""
+    from quorum.commands.data import with_problem_sets
     from quorum.config import load_recipe
-    from quorum.models.model_folder import read_card
 
     package, recipe_name, _ = TRAINERS[args.trainer]
     recipes = importlib.import_module(f"{package}.recipe")
-    recipe = load_recipe(getattr(recipes, recipe_name), args.config, args.overrides)
-    model = importlib.import_module(f"{package}.train").train(recipe, args.output, overwrite=args.overwrite)
-    if os.environ.get("RANK", "0") == "0":  # torchrun starts several processes
+    files, model = getattr(args, "files", []), getattr(args, "model", None)
+    if args.config is None:
+        if not files or model is None:
+            raise InputError("name graded samples and a model (FILE --model MODEL), or a recipe (--config FILE).")
+        return with_problem_sets(recipes.default_recipe(files, model, args.overrides))
+    named = {"data.paths": [str(file) for file in files], "model.from": model}
+    overrides = [*(f"{place}={json.dumps(value)}" for place, value in named.items() if value), *args.overrides]
+    return with_problem_sets(load_recipe(getattr(recipes, recipe_name), recipe_file(args.config), overrides))
+
+
+def recipe_file(name: Path) -> Path:
+    """A recipe's file. If there is none, `NAME`, `NAME.yaml` and `recipes/NAME.yaml` stand for an installed recipe.
+
+    Raises:
+        InputError: a plain name is neither a file nor an installed recipe.
+    """
+    if name.exists() or name.parent not in (Path(), Path("recipes")):
+        return name
+    installed = {Path(str(file)).stem: file for file in resources.files("quorum.recipes").iterdir()}
+    installed = {stem: file for stem, file in installed.items() if file.name.endswith(".yaml")}
+    if (stem := name.name.removesuffix(".yaml")) in installed:
+        return Path(str(installed[stem]))
+    if not name.suffix:
+        raise unknown("recipe", stem, sorted(installed))
+    return name
+
+
+def _train(args: argparse.Namespace, recipe: Any) -> int:
+    from quorum.models.model_folder import read_card
+    from quorum.runs.gpus import using_gpus
+    from quorum.runs.ranks import is_first, num_launched, run_on_ranks
+
+    trainer = importlib.import_module(f"{TRAINERS[args.trainer][0]}.train")
+    train = partial(trainer.train, recipe, args.output, overwrite=args.overwrite)
+    starts_ranks = args.trainer not in PIPELINES and (args.gpus or 1) > 1 and num_launched() == 1
+    with using_gpus(args.gpus):
+        model = run_on_ranks(train, num_ranks=args.gpus) if starts_ranks else train()
+    if is_first():  # torchrun starts several processes
         print(model, flush=True)
         if args.trainer != "sequential":  # it names its next commands itself
             card = read_card(model)
             use = SCORE_WITH if card is not None and card.kind == "evaluator" else SAMPLE_WITH
             print(use.format(shlex.quote(str(model))), file=sys.stderr)
     return 0
+
+
+def _dry_run(args: argparse.Namespace, recipe: Any) -> int:
+    """Print what each training needs. The exit code is 1 if one does not fit."""
+    from quorum.pipelines.dry_run import Training, trainings
+    from quorum.runs.gpus import num_processes
+    from quorum.training.dry_run import describe, estimate, verdict
+
+    all_fit = True
+    with tempfile.TemporaryDirectory() as folder:
+        if args.trainer in PIPELINES:
+            found = trainings(recipe, Path(folder), num_gpus=args.gpus or num_processes())
+        else:
+            job = importlib.import_module(f"{TRAINERS[args.trainer][0]}.train").job
+            found = iter([Training("", job, estimate(job, recipe, num_gpus=args.gpus or 1))])
+        for training in found:
+            title = ", ".join(filter(None, (training.section or args.trainer, training.note)))
+            print(title, *describe(training.estimate), sep="\n  ", flush=True)
+            if args.gpu_memory is not None:
+                all_fit &= training.estimate.fits(args.gpu_memory)
+                prefix = training.section and f"{training.section}."
+                for line in verdict(training.make_job, training.estimate, gpu_gib=args.gpu_memory, prefix=prefix):
+                    print(f"  {line}", flush=True)
+    return 0 if all_fit else 1
 
 
 def _train_reranker(args: argparse.Namespace) -> int:

@@ -4,10 +4,9 @@ A tree is one row of the model's input. Its nodes are in depth-first order, each
 sequences, and attends to itself and its ancestors. With rotary, learned or no position embeddings, every node gets the
 same result as in a separate row.
 
-Shapes: R trees (rows), N nodes of the largest tree, P cached tokens before all trees.
-
-Shapes: U nodes whose logits are computed, K tokens whose log-probability is read (several may share a node), S sums of
-these log-probabilities, V tokens in the vocabulary.
+Shapes: R trees (rows), N nodes of the largest tree, P cached tokens before all trees, U nodes whose logits are
+computed, K tokens whose log-probability is read (several may share a node), S sums of these log-probabilities, V tokens
+in the vocabulary.
 """
 
 from collections.abc import Sequence
@@ -17,11 +16,11 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 import torch
-from torch import Tensor, nn
+from torch import Tensor
 
 from quorum.models.kv_cache import layer_configs
 from quorum.models.prompts import TokenIds, shared_length
-from quorum.models.transformers_engine import WIDTH, logits_at, round_up
+from quorum.models.transformers_engine import logits_at, round_up
 
 IntArray = npt.NDArray[np.int64]
 
@@ -150,7 +149,8 @@ class Rows:
         input_ids_RN: tokens.
         position_ids_RN: positions, counted from the first cached token.
         mask_RN: additive attention mask, [R, 1, N, P + N]. None if all trees are chains and nothing is cached: then the
-            model's own causal mask is correct, because no token attends to the padding after it.
+            model's own causal mask is correct, because no token attends to the padding after it, and flash attention
+            applies.
     """
 
     input_ids_RN: Tensor
@@ -159,11 +159,9 @@ class Rows:
 
     def inputs(self) -> dict[str, Tensor | None]:
         """The arguments of the model's forward pass."""
-        return {
-            "input_ids": self.input_ids_RN,
-            "position_ids": self.position_ids_RN,
-            "attention_mask": self.mask_RN,
-        }
+        # Without any mask, transformers takes a repeated position for a packed text, and builds a dense mask.
+        mask = torch.ones_like(self.input_ids_RN) if self.mask_RN is None else self.mask_RN
+        return {"input_ids": self.input_ids_RN, "position_ids": self.position_ids_RN, "attention_mask": mask}
 
 
 def to_rows(
@@ -183,7 +181,8 @@ def to_rows(
     """
     width = round_up(max(map(len, trees)), width_multiple)
     input_ids = np.zeros((len(trees), width), dtype=np.int64)
-    position_ids = np.full((len(trees), width), num_cached, dtype=np.int64)
+    deepest = max(int(tree.depths.max()) for tree in trees)  # the positions of padding run on, within the context
+    position_ids = np.tile(np.arange(width, dtype=np.int64).clip(max=deepest) + num_cached, (len(trees), 1))
     for row, tree in enumerate(trees):
         input_ids[row, : len(tree)] = tree.tokens
         position_ids[row, : len(tree)] = tree.depths + num_cached
@@ -258,42 +257,6 @@ def summed_logprobs(logits_UV: Tensor, where_K: Tensor, token_K: Tensor, sum_K: 
     return logprob_K.new_zeros(num_sums).index_add(0, sum_K, logprob_K)
 
 
-def completion_logprobs(
-    model: nn.Module,
-    output_layer: nn.Module,
-    pairs: Sequence[tuple[Sequence[int], Sequence[int]]],
-    *,
-    cost: Cost,
-    device: torch.device,
-    dtype: torch.dtype,
-) -> Tensor:
-    """The log-probability of each completion after its prompt, [S], in fp32. Common beginnings are processed once.
-
-    Args:
-        pairs: prompt and completion, at least one token each.
-        dtype: dtype of the attention.
-    """
-    sequences = [(*prompt, *completion[:-1]) for prompt, completion in pairs]  # nothing is read after the last token
-    reads = reads_of(
-        [
-            (i, len(prompt) - 1 + place, token, i)
-            for i, (prompt, completion) in enumerate(pairs)
-            for place, token in enumerate(completion)
-        ],
-        num_sums=len(pairs),
-    )
-    trees = grow(sequences, cost=cost)
-    rows = to_rows(trees, device=device, dtype=dtype, width_multiple=WIDTH)
-    nodes = nodes_at(trees, reads.sequence_K, reads.place_K, width=rows.input_ids_RN.shape[1])
-    index_U, where_K = np.unique(nodes, return_inverse=True)
-    index, *read = (
-        torch.from_numpy(array).to(device, non_blocking=True)
-        for array in (index_U, where_K, reads.token_K, reads.sum_K)
-    )
-    logits_UV = logits_at(model, output_layer, index, **rows.inputs(), use_cache=False)
-    return summed_logprobs(logits_UV, *read, num_sums=len(pairs))
-
-
 def cost_of(model: Any) -> Cost:
     """The cost of a row in a model, and the maximum size of merged rows.
 
@@ -301,11 +264,15 @@ def cost_of(model: Any) -> Cost:
     both; if not, merging is off.
     """
     config = model.config.get_text_config()
-    embedding = sum(p.numel() for p in model.get_input_embeddings().parameters())
-    in_layers = sum(p.numel() for p in model.parameters()) - embedding
+    in_layers = num_parameters(model) - num_parameters(model.get_input_embeddings())
     per_pair = ATTENTION_FACTOR * 4.0 * config.hidden_size * config.num_hidden_layers
     cost = Cost(per_token=2.0 * max(1, in_layers), per_pair=per_pair, max_nodes=_longest_row(model))
     return cost if cost.max_nodes >= 2 * len(_PROBE[0]) and _can_merge(model, cost) else replace(cost, max_nodes=0)
+
+
+def num_parameters(module: Any) -> int:
+    """The number of weights, including those that ZeRO-3 has sharded."""
+    return sum(getattr(parameter, "ds_numel", parameter.numel()) for parameter in module.parameters())
 
 
 def _longest_row(model: Any) -> int:

@@ -1,8 +1,9 @@
 """Training with DeepSpeed: several processes, ZeRO stages 0 to 3."""
 
-import json
+import contextlib
 import os
 import warnings
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -10,47 +11,28 @@ import deepspeed
 import torch
 from deepspeed.utils import safe_get_full_fp32_param
 from torch import Tensor, nn
+from transformers.integrations.deepspeed import HfDeepSpeedConfig, unset_hf_deepspeed_config
 
-from quorum.errors import InputError
-from quorum.samples.parse import shown
-from quorum.training.engine import adamw
-from quorum.training.models import merge_adapters
+from quorum.training.engine import adamw, copied_weights
 from quorum.training.processes import Process, connect
-from quorum.training.settings import OptimizerSection, RunSection
+from quorum.training.settings import OptimizerSection
 
-# set by the recipe and therefore not allowed in DeepSpeed's configuration
-RECIPE_KEYS = (
-    "optimizer",
-    "scheduler",
-    "gradient_clipping",
-    "gradient_accumulation_steps",
-    "train_batch_size",
-    "train_micro_batch_size_per_gpu",
-    "bf16",
-    "fp16",
-)
+TAG = "deepspeed"
 
 
 class DeepSpeedEngine:
-    """A sharded or replicated model. Checkpoints are DeepSpeed's own and need the same number of processes."""
+    """A sharded or replicated model. Checkpoints are DeepSpeed's own and need the same processes and ZeRO stage."""
 
-    def __init__(self, model: nn.Module, optimizer: OptimizerSection, run: RunSection, process: Process) -> None:
-        assert run.deepspeed is not None
-        config = deepspeed_config(run.deepspeed)
-        config |= {
-            "train_micro_batch_size_per_gpu": 1,  # required, but the training loops split the steps themselves
-            "gradient_accumulation_steps": 1,
-            "gradient_clipping": optimizer.clip or 0.0,
-            "bf16": {"enabled": run.precision == "bf16"},
-            "zero_force_ds_cpu_optimizer": False,
-        }
-        deepspeed.ops.__compatible_ops__["deepspeed_shm_comm"] = False  # else it compiles an extension on CPUs
-        warnings.filterwarnings("ignore", message=r"`torch\.distributed\.\w+` is deprecated", category=FutureWarning)
-        connect(process.device, alone=process.num_ranks == 1)
-        os.environ.setdefault("LOCAL_RANK", "0")
+    def __init__(self, model: nn.Module, optimizer: OptimizerSection, config: dict[str, Any], process: Process) -> None:
+        _connect(process)
+        if config["bf16"]["enabled"]:
+            for parameter in model.parameters():  # DeepSpeed does not cast what was added to a sharded model
+                parameter.data = parameter.data.bfloat16()
         self._process = process
-        self._engine, self._optimizer, _, _ = deepspeed.initialize(
-            model=model.to(process.device), optimizer=adamw(model, optimizer), config=config
+        self._engine, _, _, _ = deepspeed.initialize(
+            model=model,
+            optimizer=adamw(model, optimizer),
+            config={**config, "gradient_clipping": optimizer.clip or 0.0},
         )
         self.model: nn.Module = self._engine
 
@@ -68,63 +50,42 @@ class DeepSpeedEngine:
         return float(self._engine.get_global_grad_norm() if norm is None else norm)
 
     def save(self, folder: Path) -> None:
-        self._engine.save_checkpoint(str(folder), tag="deepspeed")
+        self._engine.save_checkpoint(str(folder), tag=TAG, exclude_frozen_parameters=True)
 
     def load(self, folder: Path) -> None:
-        self._engine.load_checkpoint(str(folder), tag="deepspeed")
+        # Version 0.1 ran stage 0 in bf16 as it is, and its optimizer state does not fit stage 1.
+        only_weights = self._engine.zero_optimization_stage() > 0 and not any(folder.glob(f"{TAG}/*optim_states.pt"))
+        if only_weights:
+            self._process.say("warning: the checkpoint has no state for ZeRO stage 1, so the optimizer starts anew.")
+        self._engine.load_checkpoint(str(folder), tag=TAG, load_module_strict=False, load_module_only=only_weights)
 
-    def weights(self) -> dict[str, Tensor]:
-        gathered: dict[int, Tensor] = {}  # by parameter, so that tied weights stay one tensor
-        weights: dict[str, Tensor] = {}
-        for name, parameter in self._engine.module.named_parameters(remove_duplicate=False):
-            if id(parameter) not in gathered:
-                gathered[id(parameter)] = self._gather(parameter)
-            weights[name] = gathered[id(parameter)]
-        saved = self._engine.module.state_dict()
-        buffers = {name: b for name, b in self._engine.module.named_buffers() if name in saved}
-        return merge_adapters(self._engine.module, weights | buffers) if self._process.is_first else {}
+    def weights(self, dtype: torch.dtype, *, only_trained: bool = False) -> dict[str, Tensor]:
+        def gather(tensor: Tensor) -> Tensor:
+            master = safe_get_full_fp32_param(tensor) if tensor.requires_grad else None
+            is_sharded = master is None and hasattr(tensor, "ds_id")
+            with deepspeed.zero.GatheredParameters([tensor], enabled=is_sharded):
+                whole = tensor if master is None else master
+                return whole.detach().to("cpu", copy=True) if self._process.is_first else torch.empty(0)
 
-    def _gather(self, parameter: nn.Parameter) -> Tensor:
-        """The full fp32 weight in the first process, an empty tensor in the others."""
-        if parameter.requires_grad:
-            tensor = safe_get_full_fp32_param(parameter)
-            if tensor is not None:
-                return self._copy(tensor)
-        with deepspeed.zero.GatheredParameters([parameter], enabled=hasattr(parameter, "ds_id")):
-            return self._copy(parameter)
-
-    def _copy(self, tensor: Tensor) -> Tensor:
-        return tensor.detach().float().cpu().clone() if self._process.is_first else torch.empty(0)
+        return copied_weights(self._engine.module, dtype, only_trained=only_trained, gather=gather)
 
 
-def deepspeed_config(source: Path | dict[str, Any]) -> dict[str, Any]:
-    """Read DeepSpeed's configuration, inline or from a JSON file. Values of "auto" are dropped.
-
-    Raises:
-        InputError: the file cannot be read, or it sets something that belongs in the recipe.
-    """
-    place = "run.deepspeed" if isinstance(source, dict) else str(source)
-    try:
-        config = source if isinstance(source, dict) else json.loads(source.read_text(encoding="utf-8"))
-    except (OSError, ValueError) as error:
-        raise InputError(f"{place}: cannot read DeepSpeed's JSON configuration: {error}") from error
-    if not isinstance(config, dict):
-        raise InputError(f"{place}: DeepSpeed's configuration must be a JSON object, got {shown(config)}.")
-    config = _without_auto(config)
-    taken = [name for name in RECIPE_KEYS if name in config]
-    if taken:
-        raise InputError(
-            f"{place}: remove {', '.join(taken)}. Batch size, optimizer, clipping and precision are set in the recipe."
-        )
-    return config
+@contextlib.contextmanager
+def sharded_loading(config: dict[str, Any], process: Process) -> Iterator[None]:
+    """In this block, transformers shards a model while it loads it, so that no process holds all of it."""
+    _connect(process)
+    with warnings.catch_warnings(action="ignore", category=FutureWarning):
+        active = HfDeepSpeedConfig(config)  # type: ignore[no-untyped-call]  # transformers only keeps a weak reference
+        try:
+            yield
+        finally:
+            unset_hf_deepspeed_config()  # type: ignore[no-untyped-call]
+            del active
 
 
-def _without_auto(config: dict[str, Any]) -> dict[str, Any]:
-    """The configuration without "auto" values and without the sections that this leaves empty."""
-    kept = {}
-    for name, value in config.items():
-        if isinstance(value, dict):
-            value = _without_auto(value) or None
-        if value is not None and value != "auto":
-            kept[name] = value
-    return kept
+def _connect(process: Process) -> None:
+    deepspeed.ops.__compatible_ops__["deepspeed_shm_comm"] = False  # else it compiles an extension on CPUs
+    warnings.filterwarnings("ignore", message=r"`torch\.distributed\.\w+` is deprecated", category=FutureWarning)
+    os.environ.setdefault("LOCAL_RANK", "0")
+    connect(process.device, alone=process.num_ranks == 1)
+    deepspeed.init_distributed()

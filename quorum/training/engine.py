@@ -1,66 +1,15 @@
-"""A model with its optimizer: the interface that training loops use, the loss, and the implementation in plain PyTorch.
+"""A model with its optimizer: the interface that trainers use, and its implementation in plain PyTorch."""
 
-Shapes: N completion tokens of a batch, V tokens in the vocabulary.
-"""
-
-import heapq
 import math
+from collections.abc import Callable
 from pathlib import Path
 from typing import Protocol
 
 import torch
 from safetensors.torch import load_file, save_file
 from torch import Tensor, nn
-from torch.nn import functional
-from transformers import PreTrainedModel
 
-from quorum.errors import InputError
-from quorum.models.transformers_engine import logits_at
-from quorum.training.examples import Examples, TokenBatch, collate, collate_packed
-from quorum.training.models import merge_adapters
-from quorum.training.processes import Process
-from quorum.training.settings import OptimizerSection, RunSection
-
-
-def target_logprobs(model: nn.Module, output_layer: nn.Module, batch: TokenBatch) -> Tensor:
-    """The log-probability of each completion token given the tokens before it, [N], in fp32."""
-    positions = {} if batch.position_ids_BT is None else {"position_ids": batch.position_ids_BT}
-    logits_NV = logits_at(
-        model, output_layer, batch.index_N, input_ids=batch.input_ids_BT, use_cache=False, **positions
-    )
-    return -functional.cross_entropy(logits_NV.float(), batch.targets_N, reduction="none")
-
-
-def completion_loss(model: nn.Module, output_layer: nn.Module, batch: TokenBatch, *, num_targets: int) -> Tensor:
-    """One batch's share of a step's loss, the mean of -log p over the step's completion tokens.
-
-    The shares of all batches and processes add up to the step's loss, however the step is split.
-
-    Args:
-        num_targets: completion tokens in the whole step, over all batches and processes.
-
-    Source: arXiv:2310.10047, Eq. 3.
-    """
-    return -target_logprobs(model, output_layer, batch).sum() / num_targets
-
-
-def check_packing(model: PreTrainedModel, examples: Examples, *, width: int) -> None:
-    """Check on the shortest examples that texts packed into one row do not affect each other.
-
-    Raises:
-        InputError: they do.
-    """
-    rows = heapq.nsmallest(4, range(len(examples)), key=examples.length)
-    output_layer: nn.Module = model.get_output_embeddings()  # type: ignore[no-untyped-call]
-    model.eval()  # type: ignore[no-untyped-call]
-    with torch.no_grad():
-        padded, packed = (
-            target_logprobs(model, output_layer, batch.to(model.device))
-            for batch in (collate(examples, rows), collate_packed(examples, rows, width=width))
-        )
-    if not torch.allclose(padded, packed, atol=1e-3, rtol=1e-3):
-        raise InputError("batch.packing: this model mixes up texts that are packed into one row. Remove the setting.")
-
+from quorum.training.settings import OptimizerSection
 
 _WEIGHTS, _OPTIMIZER = "weights.safetensors", "optimizer.safetensors"
 
@@ -89,26 +38,8 @@ class Engine(Protocol):
     def load(self, folder: Path) -> None:
         """Load what `save` wrote."""
 
-    def weights(self) -> dict[str, Tensor]:
-        """The full weights with adapters merged; only the first process receives them."""
-
-
-def start_engine(model: nn.Module, *, optimizer: OptimizerSection, run: RunSection, process: Process) -> Engine:
-    """DeepSpeed if the recipe configures it, else plain PyTorch.
-
-    Raises:
-        InputError: there are several processes but no DeepSpeed configuration, or an invalid one.
-    """
-    if run.deepspeed is not None:
-        from quorum.training.deepspeed_engine import DeepSpeedEngine  # takes seconds to import
-
-        return DeepSpeedEngine(model, optimizer, run, process)
-    if process.num_ranks > 1:
-        raise InputError(
-            f"run.deepspeed: training with {process.num_ranks} processes needs a DeepSpeed configuration. Add --set "
-            "run.deepspeed.zero_optimization.stage=2."
-        )
-    return PlainEngine(model.to(process.device), optimizer)
+    def weights(self, dtype: torch.dtype, *, only_trained: bool = False) -> dict[str, Tensor]:
+        """A copy of the weights on the CPU, by name. Only the first process receives their values."""
 
 
 def learning_rate(section: OptimizerSection, step: int, *, num_steps: int) -> float:
@@ -126,11 +57,34 @@ def adamw(model: nn.Module, section: OptimizerSection) -> torch.optim.AdamW:
     """AdamW over the trainable weights. Weight decay applies to matrices only."""
     trained = [parameter for parameter in model.parameters() if parameter.requires_grad]
     groups = [
-        {"params": [p for p in trained if p.ndim >= 2], "weight_decay": section.weight_decay},
-        {"params": [p for p in trained if p.ndim < 2], "weight_decay": 0.0},
+        {"params": [p for p in trained if len(full_shape(p)) >= 2], "weight_decay": section.weight_decay},
+        {"params": [p for p in trained if len(full_shape(p)) < 2], "weight_decay": 0.0},
     ]
     groups = [group for group in groups if group["params"]]
     return torch.optim.AdamW(groups, lr=section.lr, betas=section.betas, eps=section.eps, fused=True)
+
+
+def full_shape(parameter: Tensor) -> torch.Size:
+    """The shape of a parameter, also of one that ZeRO-3 has sharded, which looks empty."""
+    return torch.Size(getattr(parameter, "ds_shape", parameter.shape))
+
+
+def copied_weights(
+    model: nn.Module, dtype: torch.dtype, *, only_trained: bool, gather: Callable[[Tensor], Tensor]
+) -> dict[str, Tensor]:
+    """The state of a model on the CPU. It is copied one tensor at a time, and tied weights stay one tensor.
+
+    Args:
+        gather: returns a copy of a whole tensor on the CPU.
+    """
+    copies: dict[int, Tensor] = {}
+    weights = {}
+    for name, tensor in model.state_dict(keep_vars=True).items():
+        if tensor.requires_grad or not only_trained:
+            if id(tensor) not in copies:
+                copies[id(tensor)] = gather(tensor).to(dtype if tensor.is_floating_point() else tensor.dtype)
+            weights[name] = copies[id(tensor)]
+    return weights
 
 
 class PlainEngine:
@@ -172,8 +126,10 @@ class PlainEngine:
                     if f"{name}/{key}" in state  # weights that never got a gradient have none
                 }
 
-    def weights(self) -> dict[str, Tensor]:
-        return merge_adapters(self.model, dict(self.model.state_dict()))
+    def weights(self, dtype: torch.dtype, *, only_trained: bool = False) -> dict[str, Tensor]:
+        return copied_weights(
+            self.model, dtype, only_trained=only_trained, gather=lambda tensor: tensor.detach().to("cpu", copy=True)
+        )
 
     def _trained(self) -> list[tuple[str, nn.Parameter]]:
         return [(name, p) for name, p in self.model.named_parameters() if p.requires_grad]

@@ -21,11 +21,11 @@ import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from quorum.models.transformers_engine import WIDTH, round_up, split_padded
+from quorum.models.transformers_engine import round_up, split_padded
 from quorum.training.processes import Process
 from quorum.training.settings import BatchSection, RunSection
 
-ROWS = 4  # larger batches have a multiple of this many rows
+ROWS = 4  # with rounded sizes, larger batches have a multiple of this many rows
 
 
 @dataclass(frozen=True)
@@ -124,12 +124,16 @@ class TokenBatch:
         )
 
 
-def collate(examples: Examples, rows: Sequence[int]) -> TokenBatch:
-    """A batch with one example per row."""
-    return _collate(examples, [[row] for row in rows], packed=False)
+def collate(examples: Examples, rows: Sequence[int], *, width_multiple: int = 1) -> TokenBatch:
+    """A batch with one example per row.
+
+    Args:
+        width_multiple: above 1, the length and the number of the rows are rounded up.
+    """
+    return _collate(examples, [[row] for row in rows], width_multiple)
 
 
-def collate_packed(examples: Examples, rows: Sequence[int], *, width: int) -> TokenBatch:
+def collate_packed(examples: Examples, rows: Sequence[int], *, width: int, width_multiple: int = 1) -> TokenBatch:
     """A batch with as many examples per row as fit into `width` tokens.
 
     Positions restart at 0 in each example, which is how transformers keeps packed texts apart.
@@ -143,13 +147,13 @@ def collate_packed(examples: Examples, rows: Sequence[int], *, width: int) -> To
             room = width
         bins[-1].append(row)
         room -= length
-    return _collate(examples, bins, packed=True)
+    return _collate(examples, bins, width_multiple)
 
 
-def _collate(examples: Examples, bins: Sequence[Sequence[int]], *, packed: bool) -> TokenBatch:
+def _collate(examples: Examples, bins: Sequence[Sequence[int]], width_multiple: int) -> TokenBatch:
     longest = max(sum(examples.length(row) for row in bin_rows) for bin_rows in bins)
-    width = max(longest, min(round_up(longest, WIDTH), examples.longest))  # never beyond the context
-    num_rows = len(bins) if len(bins) < 2 * ROWS else round_up(len(bins), ROWS)
+    width = max(longest, min(round_up(longest, width_multiple), examples.longest))  # never beyond the context
+    num_rows = len(bins) if width_multiple == 1 or len(bins) < 2 * ROWS else round_up(len(bins), ROWS)
     input_ids_BT = torch.zeros((num_rows, width), dtype=torch.long)
     position_ids_BT = torch.arange(width).repeat(num_rows, 1)
     index: list[Tensor] = []
@@ -165,7 +169,7 @@ def _collate(examples: Examples, bins: Sequence[Sequence[int]], *, packed: bool)
     index_N = torch.cat(index)
     return TokenBatch(
         input_ids_BT=input_ids_BT,
-        position_ids_BT=position_ids_BT if packed else None,
+        position_ids_BT=position_ids_BT if any(len(rows) > 1 for rows in bins) else None,
         index_N=index_N,
         targets_N=input_ids_BT.flatten()[index_N + 1],
         example_N=torch.repeat_interleave(torch.arange(len(index)), torch.tensor([len(part) for part in index])),

@@ -1,7 +1,7 @@
-"""Creating, loading, adapting and saving the models that are trained."""
+"""Creating, loading and adapting the models that are trained."""
 
+import contextlib
 import itertools
-import os
 import warnings
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -9,10 +9,11 @@ from typing import Any
 
 import torch
 from tokenizers import Regex, Tokenizer, decoders, models, pre_tokenizers, trainers
-from torch import Tensor, nn
+from torch import nn
 from transformers import (
     AutoConfig,
     AutoModelForCausalLM,
+    PreTrainedConfig,
     PreTrainedModel,
     PreTrainedTokenizerBase,
     PreTrainedTokenizerFast,
@@ -20,11 +21,11 @@ from transformers import (
 from transformers.models.auto.modeling_auto import MODEL_FOR_CAUSAL_LM_MAPPING_NAMES
 
 from quorum.errors import InputError
-from quorum.models.loading import read_weights
-from quorum.models.model_folder import check_model_folder
+from quorum.models.loading import read_config, read_weights
+from quorum.models.model_folder import local_folder
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS
 from quorum.models.transformers_engine import round_up
-from quorum.training.settings import LoraSection, ModelSection, Precision
+from quorum.training.settings import LoraSection, ModelSection
 
 PAD, EOS = "<pad>", "<eos>"
 
@@ -73,23 +74,33 @@ def _with_verdicts(texts: Iterable[str]) -> Iterator[str]:
         yield DEFAULT_VERDICT.text("", "") + label
 
 
-def base_model(section: ModelSection, tokenizer: PreTrainedTokenizerBase, *, seed: int) -> PreTrainedModel:
+def base_model(
+    section: ModelSection, tokenizer: PreTrainedTokenizerBase, *, seed: int, dtype: torch.dtype = torch.float32
+) -> PreTrainedModel:
     """The model that a recipe starts from.
 
     Raises:
         InputError: it does not exist, or its configuration is invalid.
     """
     if section.from_ is None:
-        return new_model(section, tokenizer, seed=seed)
-    return load_model(section.from_, attention=section.attention)
+        return new_model(section, tokenizer, seed=seed, dtype=dtype)
+    return load_model(section.from_, attention=section.attention, dtype=dtype)
 
 
-def new_model(section: ModelSection, tokenizer: PreTrainedTokenizerBase, *, seed: int) -> PreTrainedModel:
-    """A model with random weights that depend only on the seed.
+def model_source(name: str) -> str:
+    """Where the configuration and the tokenizer of `model.from` are. The folder of a run stands for its model."""
+    return name if Path(name, "config.json").is_file() else str(local_folder(name) or name)
+
+
+def model_config(section: ModelSection, tokenizer: PreTrainedTokenizerBase) -> PreTrainedConfig:
+    """The configuration of the model that a recipe starts from, without its weights.
 
     Raises:
-        InputError: the architecture is unknown or does not support this configuration.
+        InputError: there is no such model or architecture, or it does not support these settings.
     """
+    if section.from_ is not None:
+        found: PreTrainedConfig = read_config(model_source(section.from_))
+        return found
     architecture = section.architecture or ""
     if architecture not in MODEL_FOR_CAUSAL_LM_MAPPING_NAMES:
         raise InputError(
@@ -98,31 +109,49 @@ def new_model(section: ModelSection, tokenizer: PreTrainedTokenizerBase, *, seed
         )
     fields = {**_config_fields(section), "vocab_size": len(tokenizer), **section.config}
     special = {name: getattr(tokenizer, name) for name in ("bos_token_id", "eos_token_id", "pad_token_id")}
+    with _refusing_settings(section):
+        return AutoConfig.for_model(architecture, **fields, **special)
+
+
+def new_model(
+    section: ModelSection, tokenizer: PreTrainedTokenizerBase, *, seed: int, dtype: torch.dtype = torch.float32
+) -> PreTrainedModel:
+    """A model of the section's architecture, with random weights that depend only on the seed.
+
+    Raises:
+        InputError: the architecture is unknown or does not support this configuration.
+    """
+    config = model_config(section, tokenizer)
     torch.manual_seed(seed)
-    try:
-        config = AutoConfig.for_model(architecture, **fields, **special)
+    with _refusing_settings(section):
         model: PreTrainedModel = AutoModelForCausalLM.from_config(  # type: ignore[no-untyped-call]
             config, dtype=torch.float32, attn_implementation=section.attention
         )
-    except Exception as error:  # every architecture has its own exceptions for invalid configurations
-        raise InputError(f"model: {architecture} does not support these settings: {_first_line(error)}") from error
+    for parameter in model.parameters():  # not the buffers: rotary frequencies need fp32
+        parameter.data = parameter.data.to(dtype)
     return model
 
 
-def load_model(name: str, *, attention: str | None = None) -> PreTrainedModel:
-    """Load a model folder or a model from the Hugging Face hub in fp32. Only safetensors weights are accepted.
+@contextlib.contextmanager
+def _refusing_settings(section: ModelSection) -> Iterator[None]:
+    try:
+        yield
+    except Exception as error:  # every architecture has its own exceptions for invalid configurations
+        name = section.architecture or section.from_
+        raise InputError(f"model: {name} does not support these settings: {_first_line(error)}") from error
+
+
+def load_model(name: str, *, attention: str | None = None, dtype: torch.dtype = torch.float32) -> PreTrainedModel:
+    """Load a model folder or a model from the Hugging Face hub. Only safetensors weights are accepted.
 
     Args:
-        attention: eager or sdpa; None leaves the choice to transformers.
+        attention: transformers' name of the implementation; None leaves the choice to it.
 
     Raises:
         InputError: there is no such model, or its weights are incomplete or not safetensors.
     """
-    if os.path.exists(name) or name.startswith((".", "/", "~")):
-        check_model_folder(Path(name))
-    model: PreTrainedModel = read_weights(
-        AutoModelForCausalLM, name, dtype=torch.float32, attn_implementation=attention
-    )
+    source = str(local_folder(name) or name)
+    model: PreTrainedModel = read_weights(AutoModelForCausalLM, source, dtype=dtype, attn_implementation=attention)
     return model
 
 
@@ -145,8 +174,9 @@ def add_adapters(model: PreTrainedModel, section: LoraSection, *, seed: int) -> 
     )
     torch.manual_seed(seed)
     try:
-        with warnings.catch_warnings():  # peft uses a name that transformers has deprecated
-            warnings.simplefilter("ignore", FutureWarning)
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore", FutureWarning)  # peft uses a name that transformers has deprecated
+            warnings.filterwarnings("ignore", r".* (rank|alpha)_pattern keys")  # its own, for fused experts
             adapted = get_peft_model(model, config)
     except ValueError as error:
         raise InputError(f"lora.target_modules: no such layers in this model: {_first_line(error)}") from error
@@ -156,62 +186,11 @@ def add_adapters(model: PreTrainedModel, section: LoraSection, *, seed: int) -> 
     return adapted
 
 
-def context_length(model: PreTrainedModel) -> int | None:
-    """The longest input in tokens, or None if the model has no fixed limit."""
-    length: int | None = getattr(model.config, "max_position_embeddings", None)
+def context_length(model: PreTrainedModel | PreTrainedConfig) -> int | None:
+    """The longest input in tokens of a model or its configuration, or None if there is no fixed limit."""
+    config = model if isinstance(model, PreTrainedConfig) else model.config
+    length: int | None = getattr(config.get_text_config(), "max_position_embeddings", None)
     return length
-
-
-def merge_adapters(model: nn.Module, weights: dict[str, Tensor]) -> dict[str, Tensor]:
-    """Merge LoRA adapters into the weights and restore the names of the original model.
-
-    peft can only merge a model in place. This works on gathered weights, so it can also export sharded models and
-    models that are still training.
-
-    Args:
-        model: with or without adapters.
-        weights: all of its weights by name.
-    """
-    if not hasattr(model, "peft_config"):
-        return weights
-    from peft.tuners.lora import LoraLayer
-
-    layers = {name: layer for name, layer in model.named_modules() if isinstance(layer, LoraLayer)}
-    merged = {}
-    for name, tensor in weights.items():
-        layer_name, marker, rest = name.rpartition(".base_layer.")
-        if marker and rest == "weight":
-            layer = layers[layer_name]
-            a, b = (weights[f"{layer_name}.lora_{side}.default.weight"].float() for side in "AB")
-            delta = (b @ a) * layer.scaling["default"]
-            transposed = getattr(layer, "fan_in_fan_out", False)
-            tensor = tensor + (delta.T if transposed else delta).to(tensor.dtype)
-        if ".lora_" not in name:
-            original = f"{layer_name}.{rest}" if marker else name
-            merged[original.removeprefix("base_model.model.")] = tensor
-    return merged
-
-
-def save_model(
-    model: PreTrainedModel,
-    weights: dict[str, Tensor],
-    tokenizer: PreTrainedTokenizerBase,
-    folder: Path,
-    *,
-    precision: Precision,
-) -> None:
-    """Write a Hugging Face model folder: configuration, safetensors weights in the given precision, tokenizer."""
-    dtype = torch.bfloat16 if precision == "bf16" else torch.float32
-    converted: dict[int, Tensor] = {}  # by address, so that tied weights stay one tensor
-    for tensor in weights.values():
-        if tensor.is_floating_point():
-            converted.setdefault(tensor.data_ptr(), tensor.to(dtype))
-    model.save_pretrained(
-        folder, state_dict={name: converted.get(tensor.data_ptr(), tensor) for name, tensor in weights.items()}
-    )
-    model.config.dtype = dtype  # save_pretrained wrote the dtype of the weights in memory
-    model.config.save_pretrained(folder)
-    tokenizer.save_pretrained(folder)
 
 
 def _config_fields(section: ModelSection) -> dict[str, Any]:

@@ -20,7 +20,8 @@ import os
 import sys
 import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
@@ -37,7 +38,8 @@ from quorum.models.model_folder import content_digest
 from quorum.runs.resuming import LOCK, differences, locked, read_record, write_record
 from quorum.samples.sources import data_files
 from quorum.samples.write import atomic_file, remove_folder, remove_unfinished
-from quorum.training.processes import Process, this_process
+from quorum.training.processes import Process, noting_failure, this_process
+from quorum.training.settings import MEMORY_SETTINGS
 
 NUM_KEPT = 2
 _PREFIX, _STATE = "step-", "state.json"
@@ -52,6 +54,7 @@ class TrainingState(BaseModel):
         best_step: the step with the best validation result so far.
         best_accuracy: the validation result of that step.
         num_worse: number of validations since the last improvement.
+        awaits_validation: this step is to be validated, which happens after its checkpoint is written.
     """
 
     model_config = ConfigDict(extra="forbid", frozen=True)
@@ -61,6 +64,7 @@ class TrainingState(BaseModel):
     best_step: int | None = None
     best_accuracy: float | None = None
     num_worse: int = 0
+    awaits_validation: bool = False
 
     def after_step(self, *, loss: float, num_tokens: int) -> Self:
         """The state after one more step.
@@ -76,9 +80,8 @@ class TrainingState(BaseModel):
         """The state after a validation. A tie makes the later step the best one, but does not count as improvement."""
         best = -1.0 if self.best_accuracy is None else self.best_accuracy
         num_worse = 0 if accuracy > best else self.num_worse + 1
-        if accuracy < best:
-            return self.model_copy(update={"num_worse": num_worse})
-        return self.model_copy(update={"best_step": self.step, "best_accuracy": accuracy, "num_worse": num_worse})
+        new_best = {} if accuracy < best else {"best_step": self.step, "best_accuracy": accuracy}
+        return self.model_copy(update={**new_best, "num_worse": num_worse, "awaits_validation": False})
 
 
 def step_folder(parent: Path, step: int) -> Path:
@@ -132,7 +135,8 @@ def open_run(folder: RunFolder, recipe: BaseModel, *, overwrite: bool) -> Iterat
     The first process checks the folder and writes the recipe; the others wait for it.
 
     Args:
-        recipe: must equal the recipe that an interrupted run was started with, unless it has no checkpoint yet.
+        recipe: must equal the recipe that an interrupted run was started with, unless that has no checkpoint yet.
+            Settings that only change memory and speed may differ.
         overwrite: delete the results of an earlier run first.
 
     Yields:
@@ -143,7 +147,7 @@ def open_run(folder: RunFolder, recipe: BaseModel, *, overwrite: bool) -> Iterat
     """
     logging.disable_progress_bar()  # type: ignore[no-untyped-call]  # for reading and writing weights
     process = this_process()
-    with contextlib.ExitStack() as stack:
+    with noting_failure(process), contextlib.ExitStack() as stack:
         if process.is_first:
             if folder.path.exists() and not folder.path.is_dir():
                 raise InputError(f"{folder.path} is a file. Choose a folder for the run.")
@@ -162,7 +166,8 @@ def open_run(folder: RunFolder, recipe: BaseModel, *, overwrite: bool) -> Iterat
         process.wait_for_all()
         if folder.model.exists():
             process.say(f"{folder.model} already exists. Use --overwrite to train it again.")
-        yield process
+        started_with = _recipe_of(folder, recipe).get("run", {}) if folder.checkpoints.exists() else {}
+        yield replace(process, precision=started_with.get("precision") or process.precision)
 
 
 def _remove_run(folder: RunFolder) -> None:
@@ -184,14 +189,31 @@ def _check_content(folder: RunFolder) -> None:
         )
 
 
+def _recipe_of(folder: RunFolder, recipe: BaseModel) -> dict[str, Any]:
+    """The settings that the run was started with."""
+    return resolved(load_recipe(type(recipe), folder.recipe))
+
+
 def _check_recipe(folder: RunFolder, recipe: BaseModel) -> None:
-    old = load_recipe(type(recipe), folder.recipe)
-    changed = differences(_located(resolved(old)), _located(resolved(recipe)))
+    old, new = _recipe_of(folder, recipe), resolved(recipe)
+    unset = [f"run.{name}" for name in ("precision", "save_precision") if new.get("run", {}).get(name) is None]
+    changed = differences(*(_located(_without(each, [*MEMORY_SETTINGS, *unset])) for each in (old, new)))
     if changed:
         raise InputError(
             f"{folder.path}: the run in this folder has other settings ({'; '.join(changed[:5])}). Restore them to "
             "resume it, choose another folder, or use --overwrite to start again."
         )
+
+
+def _without(settings: dict[str, Any], names: Sequence[str]) -> dict[str, Any]:
+    """The settings without some, and without those of ZeRO that do not change checkpoints: all but its stage."""
+    for section, key in (name.split(".") for name in names):
+        if isinstance(settings.get(section), dict):
+            settings[section].pop(key, None)
+    config = settings.get("run", {}).get("deepspeed")
+    if isinstance(config, dict) and isinstance(config.get("zero_optimization"), dict):
+        config["zero_optimization"] = {"stage": config["zero_optimization"].get("stage")}
+    return settings
 
 
 def _check_data(folder: RunFolder, recipe: BaseModel) -> None:
@@ -242,6 +264,7 @@ class TrainingLog:
         self._first_step, self._num_steps = first_step, num_steps
         self._recent = deque([(time.monotonic(), 0)], maxlen=_RECENT_STEPS)
         self._last_line = time.monotonic()
+        self._written: set[tuple[int, frozenset[str]]] = set()  # of the lines that an earlier process wrote
         self._bar = None
         if process.is_first and sys.stderr.isatty():
             self._bar = tqdm(total=num_steps, initial=first_step, unit="step", file=sys.stderr, desc="training")
@@ -265,8 +288,8 @@ class TrainingLog:
             self._bar.close()
 
     def write(self, step: int, values: dict[str, float]) -> None:
-        """Store metrics of a step."""
-        if self._process.is_first:
+        """Store metrics of a step, unless an interrupted run already has."""
+        if self._process.is_first and (step, frozenset({"step", *values})) not in self._written:
             self._file.write(json.dumps({"step": step, **values}) + "\n")
             self._file.flush()
             for name, value in values.items():
@@ -303,8 +326,9 @@ class TrainingLog:
         kept = []
         for line in self._folder.metrics.read_bytes().splitlines(keepends=True):
             try:
-                if line.endswith(b"\n") and json.loads(line)["step"] <= self._first_step:
+                if line.endswith(b"\n") and (values := json.loads(line))["step"] <= self._first_step:
                     kept.append(line)
+                    self._written.add((values["step"], frozenset(values)))
             except (ValueError, KeyError, TypeError):
                 continue
         with atomic_file(self._folder.metrics) as file:

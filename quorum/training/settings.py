@@ -13,6 +13,18 @@ Schedule = Literal["cosine", "linear", "constant"]
 
 NEW_WEIGHTS = ("hidden_size", "num_layers", "num_heads", "intermediate_size", "max_position_embeddings", "config")
 
+# These change memory and speed, but not what is learned, so a run may resume with other values.
+MEMORY_SETTINGS = (
+    "batch.micro_tokens",
+    "batch.packing",
+    "batch.merge",
+    "model.attention",
+    "run.gradient_checkpointing",
+    "run.checkpoint_every",
+    "run.log_every",
+)
+MICRO_TOKENS = 4096  # per forward pass: enough to keep a GPU busy, and a 7B model with adapters fits into 24 GB
+
 
 class ModelSection(Section):
     """The model to start from: an existing one (`from`) or new weights (`architecture`)."""
@@ -31,7 +43,7 @@ class ModelSection(Section):
     config: dict[str, Any] = Field(
         default={}, description="other fields of the transformers configuration of new weights"
     )
-    attention: Literal["eager", "sdpa"] | None = Field(
+    attention: Literal["eager", "sdpa", "flash_attention_2", "flash_attention_3", "flex_attention"] | None = Field(
         default=None, description="attention implementation during training; chosen by transformers if unset"
     )
 
@@ -92,7 +104,7 @@ class BatchSection(Section):
 
     tokens: PositiveInt = Field(default=16_384, description="tokens per step over all processes, padding included")
     micro_tokens: PositiveInt | None = Field(
-        default=None, description="tokens per forward pass; `tokens` divided by the number of processes if unset"
+        default=None, description=f"maximum number of tokens per forward pass; {MICRO_TOKENS:,} if unset"
     )
 
 
@@ -114,13 +126,20 @@ class RunSection(Section):
     epochs: PositiveFloat | None = Field(default=None, description="passes over the data; or set `max_steps`")
     checkpoint_every: PositiveInt = Field(default=500, description="steps between checkpoints")
     log_every: PositiveInt = Field(default=10, description="steps between lines of metrics")
-    precision: Precision = Field(default="fp32", description="precision of the computation: fp32 or bf16")
-    save_precision: Precision = Field(default="fp32", description="precision of the saved weights: fp32 or bf16")
-    gradient_checkpointing: bool = Field(
-        default=False, description="save memory by computing activations twice instead of storing them"
+    precision: Precision | None = Field(
+        default=None, description="precision of the computation: fp32 or bf16; if unset, bf16 on GPUs that have it"
+    )
+    save_precision: Precision | None = Field(
+        default=None,
+        description="precision of the saved weights; if unset, that of the computation on a GPU, else fp32",
+    )
+    gradient_checkpointing: bool | None = Field(
+        default=None,
+        description="save memory by computing activations twice instead of storing them; if unset, only on GPUs",
     )
     deepspeed: Path | dict[str, Any] | None = Field(
-        default=None, description="DeepSpeed configuration, inline or as a JSON file; required for several processes"
+        default=None,
+        description="DeepSpeed configuration, inline or as a JSON file; if unset, ZeRO stage 2 for several processes",
     )
 
     @model_validator(mode="after")

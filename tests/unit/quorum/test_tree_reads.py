@@ -5,7 +5,8 @@ from typing import Any
 import pytest
 import torch
 
-from quorum.models.token_trees import NO_MERGING, Cost, completion_logprobs, cost_of
+from quorum.models.token_trees import NO_MERGING, Cost, cost_of
+from quorum.training.logprobs import completion_logprobs
 from tests.tiny_models import ARCHITECTURES, tiny_model
 
 PAIRS = [([5, 6, 7], [8, 9, 10]), ([5, 6, 7], [8, 9, 11, 12]), ([5, 6, 7], [8]), ([4, 3], [9, 9]), ([5], [6, 7, 8])]
@@ -16,7 +17,9 @@ PAIRS = [([5, 6, 7], [8, 9, 10]), ([5, 6, 7], [8, 9, 11, 12]), ([5, 6, 7], [8]),
 def test_completions_have_the_same_logprobs_as_alone(architecture: str, cost: Cost) -> None:
     model: Any = tiny_model(architecture).requires_grad_(False)
     head = model.get_output_embeddings()
-    found = completion_logprobs(model, head, PAIRS, cost=cost, device=torch.device("cpu"), dtype=torch.float32)
+    found = completion_logprobs(
+        model, head, [PAIRS[:4], PAIRS[4:]], cost=cost, device=torch.device("cpu"), dtype=torch.float32
+    )
     for (prompt, completion), logprob in zip(PAIRS, found.tolist(), strict=True):
         tokens = torch.tensor([*prompt, *completion])
         logprobs = model(tokens[None]).logits[0, len(prompt) - 1 : -1].log_softmax(-1)

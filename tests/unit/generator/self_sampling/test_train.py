@@ -13,7 +13,7 @@ from transformers import AutoModelForCausalLM
 from quorum.config import check_recipe
 from quorum.errors import InputError
 from quorum.generator.self_sampling import train as module
-from quorum.generator.self_sampling.exploring import SolutionTokenizer, split_groups
+from quorum.generator.self_sampling.exploring import SolutionTokenizer
 from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
 from quorum.generator.self_sampling.solution import SolutionSteps, load_training_problems, program_key
 from quorum.models import Request, SamplingParams
@@ -217,13 +217,6 @@ def test_partial_solutions_end_with_a_line_break(start: tuple[Path, dict[str, An
     assert tokens.pairs(problem, [], []) == []
     few = SolutionTokenizer(tokenizer, max_tokens=len(prompt) + len(begun))
     assert [completion for _, completion in few.pairs(problem, [problem.reference], [partial])] == [begun]
-
-
-def test_the_solutions_of_a_problem_stay_in_one_batch() -> None:
-    groups = [[40, 40], [10], [30, 20], [200, 200, 200], [33]]
-    batches = split_groups(groups, tokens=200)
-    assert sorted(group for batch in batches for group in batch) == [0, 1, 2, 3, 4]
-    assert batches == [[1, 2], [4, 0], [3]]  # rows are 32, 64 and 224 wide
 
 
 def test_refuses_invalid_recipes(start: tuple[Path, dict[str, Any]]) -> None:

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 import torch
+from safetensors.torch import load_file
 from transformers import AutoModelForCausalLM
 
 from quorum.config import check_recipe
@@ -16,8 +17,6 @@ from quorum.generator.ssft.train import train
 from quorum.lab.arith import arith_problems
 from quorum.models.model_folder import check_kind, check_model_folder, read_card
 from quorum.models.prompts import SolutionPrompt, solution_prompt
-from quorum.training.engine import start_engine
-from quorum.training.processes import Process
 from tests.tiny_models import ARCHITECTURES, save_tiny_model
 
 SETTINGS: dict[str, Any] = {
@@ -158,13 +157,6 @@ def test_refuses_deepspeed_settings_that_belong_in_the_recipe(
         train(recipe(data, run={**SETTINGS["run"], "deepspeed": config}), tmp_path / "run")
 
 
-def test_several_processes_need_deepspeed(data: Path, tmp_path: Path) -> None:
-    process = Process(rank=0, num_ranks=2, device=torch.device("cpu"))
-    section = recipe(data)
-    with pytest.raises(InputError, match=r"training with 2 processes needs a DeepSpeed configuration. Add --set"):
-        start_engine(torch.nn.Linear(2, 2), optimizer=section.optimizer, run=section.run, process=process)
-
-
 def test_adapters_are_merged_into_the_model(data: Path, tmp_path: Path) -> None:
     start = save_tiny_model(tmp_path / "start")
     train(recipe(data, model={"from": str(start)}, tokenizer=None, lora={"rank": 4}), tmp_path / "run")
@@ -182,17 +174,18 @@ def test_the_best_checkpoint_is_chosen_and_training_stops(
     data: Path, problems: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     accuracies = iter([0.2, 0.6, 0.6, 0.5, 0.9])
-    exported = []
+    validated = []
 
-    def accuracy(folder: Path, *_: object, **__: object) -> float:
-        exported.append((folder / "model.safetensors").read_bytes())
+    def accuracy(session: Any, *_: object) -> float:
+        validated.append(session.engine.weights(torch.float32))
         return next(accuracies)
 
-    monkeypatch.setattr("quorum.generator.ssft.train.greedy_accuracy", accuracy)
+    monkeypatch.setattr("quorum.generator.ssft.train.pass_rate", accuracy)
     validation = {"path": str(problems), "every": 1, "patience": 2}
     model = train(recipe(data, validation=validation), tmp_path / "run")
     assert metrics(tmp_path / "run", "validation_accuracy") == [0.2, 0.6, 0.6, 0.5]
-    assert weights(tmp_path / "run") == exported[2]  # of two as good, the one trained longer
+    for name, weight in load_file(model / "model.safetensors").items():
+        assert torch.equal(weight, validated[2][name])  # of two as good, the one trained longer
     card = read_card(model)
     assert card is not None
     assert card.figures is not None
@@ -200,7 +193,27 @@ def test_the_best_checkpoint_is_chosen_and_training_stops(
     assert [path.name for path in (tmp_path / "run" / "exports").iterdir()] == ["step-00000003"]
 
 
-def test_validation_samples_the_exported_weights(data: Path, problems: Path, tmp_path: Path) -> None:
+def test_a_failed_validation_loses_no_steps_and_memory_settings_may_change(
+    data: Path, problems: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def out_of_memory(*_: object) -> float:
+        raise torch.OutOfMemoryError
+
+    run, validation = {**SETTINGS["run"], "max_steps": 3}, {"path": str(problems), "every": 2, "max_tokens": 4}
+    train(recipe(data, validation=validation, run=run), tmp_path / "whole")
+    with monkeypatch.context() as patch:
+        patch.setattr("quorum.generator.ssft.train.pass_rate", out_of_memory)
+        with pytest.raises(torch.OutOfMemoryError):
+            train(recipe(data, validation=validation, run=run), tmp_path / "cut")
+    assert [path.name for path in (tmp_path / "cut" / "checkpoints").iterdir()] == ["step-00000002"]
+    smaller = {"batch": {**SETTINGS["batch"], "micro_tokens": 1}, "run": {**run, "gradient_checkpointing": True}}
+    train(recipe(data, validation=validation, **smaller), tmp_path / "cut")
+    assert metrics(tmp_path / "cut", "validation_accuracy") == [0.0, 0.0]
+    for name in ("loss", "gradient_norm"):
+        assert metrics(tmp_path / "cut", name) == pytest.approx(metrics(tmp_path / "whole", name), rel=1e-4)
+
+
+def test_validation_samples_the_weights_in_training(data: Path, problems: Path, tmp_path: Path) -> None:
     run = {**SETTINGS["run"], "max_steps": 2}
     validation = {"path": str(problems), "every": 2, "max_tokens": 4}
     train(recipe(data, validation=validation, run=run), tmp_path / "run")
@@ -266,7 +279,7 @@ def test_an_interrupted_run_resumes_with_the_same_weights(
             r"All 60 rows are longer than the context",
         ),
         ({"chat": True}, "chat: this tokenizer has no chat template"),
-        ({"model": {"from": "/nowhere"}, "tokenizer": None}, "no model named '/nowhere'"),
+        ({"model": {"from": "/nowhere"}, "tokenizer": None}, "/nowhere: no such folder"),
         ({"tokenizer": {"vocab_size": 260}}, "vocab_size: 260 is too small for the label"),
         ({"validation": {"path": "/nowhere.jsonl"}}, "/nowhere.jsonl: no such file or folder"),
     ],

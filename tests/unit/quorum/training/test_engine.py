@@ -8,11 +8,13 @@ import torch
 from torch import Tensor, nn
 from transformers import AutoModelForCausalLM, PreTrainedModel
 
-from quorum.training.engine import PlainEngine, completion_loss
+from quorum.training.engine import PlainEngine
 from quorum.training.examples import collate, to_examples
-from quorum.training.models import add_adapters, save_model
-from quorum.training.settings import LoraSection, OptimizerSection, Precision
-from tests.tiny_models import ARCHITECTURES, tiny_model, tiny_tokenizer
+from quorum.training.export import save_model
+from quorum.training.logprobs import completion_loss
+from quorum.training.models import add_adapters
+from quorum.training.settings import LoraSection, OptimizerSection
+from tests.tiny_models import tiny_model, tiny_tokenizer
 
 OPTIMIZER = OptimizerSection(lr=1e-2, clip=0.5)
 EXAMPLES = to_examples([(range(5, 9), range(9, 20)), (range(30, 33), range(33, 60))])
@@ -91,31 +93,12 @@ def test_vectors_do_not_decay() -> None:
     assert model.weight[0].tolist() == pytest.approx([0.95, 0.95])
 
 
-@pytest.mark.parametrize("precision", ["fp32", "bf16"])
-@pytest.mark.parametrize("adapters", [False, True], ids=["full", "lora"])
-@pytest.mark.parametrize("architecture", ARCHITECTURES)
-def test_a_saved_model_gives_the_same_logits(
-    architecture: str, adapters: bool, precision: Precision, tmp_path: Path
-) -> None:
-    base = tiny_model(architecture)
-    untrained = logits(base)
-    model = lora(base) if adapters else base
-    engine = PlainEngine(model.train(), OPTIMIZER)
-    take_steps(engine, base, 2)
-    save_model(base, engine.weights(), tiny_tokenizer(), tmp_path, precision=precision)
-    read = AutoModelForCausalLM.from_pretrained(tmp_path, use_safetensors=True)
-    assert read.dtype == {"fp32": torch.float32, "bf16": torch.bfloat16}[precision]
-    trained = logits(model)
-    tolerance = 1e-4 if precision == "fp32" else 0.05
-    assert float((trained - untrained).norm() / trained.norm()) > 2 * tolerance
-    assert float((logits(read).float() - trained).norm() / trained.norm()) < tolerance
-
-
 def test_tied_weights_are_written_once(tmp_path: Path) -> None:
     sizes = []
     for tied in (True, False):
         model = tiny_model(tie_word_embeddings=tied)
-        save_model(model, dict(model.state_dict()), tiny_tokenizer(), tmp_path / str(tied), precision="bf16")
+        weights = PlainEngine(model, OPTIMIZER).weights(torch.bfloat16)
+        save_model(model, weights, tiny_tokenizer(), tmp_path / str(tied), dtype=torch.bfloat16)
         sizes.append((tmp_path / str(tied) / "model.safetensors").stat().st_size)
         read = AutoModelForCausalLM.from_pretrained(tmp_path / str(tied), dtype=torch.float32)
         with torch.no_grad():

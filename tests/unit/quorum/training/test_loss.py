@@ -8,8 +8,8 @@ import torch
 from torch import Tensor, nn
 
 from quorum.errors import InputError
-from quorum.training.engine import check_packing, completion_loss, target_logprobs
 from quorum.training.examples import Examples, collate, collate_packed, to_examples
+from quorum.training.logprobs import check_packing, completion_loss, target_logprobs
 from tests.tiny_models import ARCHITECTURES, arith_texts, tiny_model, tiny_tokenizer
 
 
@@ -95,8 +95,8 @@ def test_packing_is_checked_on_the_shortest_texts(monkeypatch: pytest.MonkeyPatc
     model = tiny_model()
     long, short = [(range(5, 9), range(9, 150))] * 4, [([5, 6], [7, 8]), ([9, 10], [11, 12])]
     examples = to_examples([*long, *short])
-    check_packing(model, examples, width=256)
+    check_packing(model, examples)
     forward = model.forward
     monkeypatch.setattr(model, "forward", lambda position_ids=None, **inputs: forward(**inputs))
     with pytest.raises(InputError, match="this model mixes up texts that are packed into one row"):
-        check_packing(model, examples, width=256)
+        check_packing(model, examples)

@@ -8,7 +8,6 @@ import torch
 from quorum.models.transformers_engine import split_padded
 from quorum.training.examples import (
     StepPlan,
-    batches_of_rank,
     collate,
     collate_packed,
     count_steps,
@@ -17,8 +16,7 @@ from quorum.training.examples import (
     steps_between,
     to_examples,
 )
-from quorum.training.processes import Process
-from quorum.training.settings import BatchSection, RunSection
+from quorum.training.settings import RunSection
 
 LENGTHS = [3 + 7 * i % 41 for i in range(200)]
 PLAN = StepPlan(lengths=LENGTHS, sizes=[150, 50], weights=[1.0, 0.5], tokens=100, seed=3)
@@ -63,14 +61,6 @@ def test_number_of_steps() -> None:
     assert count_steps(RunSection(epochs=1e-9), PLAN.epoch) == 1
 
 
-def test_every_process_gets_the_same_number_of_batches() -> None:
-    size = BatchSection(micro_tokens=10)
-    shares = [
-        batches_of_rank(range(4), [5, 5, 10, 10], size, Process(rank, 2, torch.device("cpu"))) for rank in range(2)
-    ]
-    assert shares == [[([0, 1], 1.0), ([3], 1.0)], [([2], 1.0), ([0], 0.0)]]
-
-
 def test_targets_are_the_completions() -> None:
     examples = to_examples([([5, 6], [7, 8, 9]), ([4], [3])])
     padded = collate(examples, [0, 1])
@@ -92,6 +82,7 @@ def test_packed_rows_stay_within_their_width() -> None:
     assert packed.input_ids_BT.tolist() == [[1, 2, 3, 4], [5, 6, 7, 0]]
     assert packed.position_ids_BT is not None
     assert packed.position_ids_BT.tolist() == [[0, 1, 0, 1], [0, 1, 2, 3]]
+    assert collate_packed(examples, [0, 2], width=4).position_ids_BT is None  # so that the causal mask applies
     assert packed.targets_N.tolist() == [2, 4, 6, 7]
 
 

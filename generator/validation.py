@@ -1,0 +1,43 @@
+"""Measure the accuracy of a generator in training on held-out problems."""
+
+import itertools
+from collections.abc import Sequence
+from pathlib import Path
+
+from quorum.errors import InputError
+from quorum.generator.sample_batch import SamplingPlan, sample_rows
+from quorum.models.model_folder import ModelCard
+from quorum.models.transformers_engine import TransformersEngine
+from quorum.problems import ProblemRow, read_problems
+from quorum.samples import Row
+from quorum.training.session import Session
+from quorum.training.validation import live_model
+
+
+def held_out_problems(path: Path, *, limit: int) -> tuple[ProblemRow, ...]:
+    """The first problems of a file that have an expected answer.
+
+    Raises:
+        InputError: the file cannot be read, or no problem in it has an expected answer.
+    """
+    rows = (row for row in read_problems([path]) if row.expected_answer is not None)
+    problems = tuple(itertools.islice(rows, limit))
+    if not problems:
+        raise InputError(f"{path}: no problem has an `expected_answer`.")
+    return problems
+
+
+def ids_and_texts(problems: Sequence[ProblemRow]) -> list[tuple[str, str]]:
+    return [(problem.id, problem.problem) for problem in problems]
+
+
+def pass_rate(session: Session, card: ModelCard, problems: Sequence[ProblemRow], plan: SamplingPlan) -> float:
+    """Pass@N: the share of problems that at least one of N samples solves. Every process samples some of them."""
+
+    def are_solved(own: Sequence[ProblemRow]) -> list[bool]:
+        with live_model(session, card=card) as loaded:
+            rows: list[Row] = sample_rows(TransformersEngine(loaded), own, plan) if own else []
+        solved = {row.id for row in rows if row.symbolic_correct}
+        return [problem.id in solved for problem in own]
+
+    return float(sum(session.process.map(are_solved, problems)) / len(problems))

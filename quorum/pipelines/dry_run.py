@@ -1,0 +1,118 @@
+"""The trainings of a pipeline, for a dry run. Samples that a stage would draw are made up, up to their longest."""
+
+import itertools
+import json
+import math
+import random
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+import quorum.evaluator.train
+import quorum.generator.ssft.train
+from quorum.models.loading import load_tokenizer
+from quorum.models.model_folder import read_card
+from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
+from quorum.pipelines.self_training.train import with_chat
+from quorum.pipelines.sequential.recipe import SequentialRecipe
+from quorum.problems import HeldOut, ProblemRow, check_apart, read_problems
+from quorum.samples.write import atomic_file, write_lines
+from quorum.training.dry_run import Estimate, MakeJob, changed, estimate
+from quorum.training.models import model_source
+
+NUM_STEPS = 12  # that the made-up samples fill
+MIN_PROBLEMS = 4
+WORDS = " and so on"
+
+
+@dataclass(frozen=True)
+class Training:
+    """One training of a pipeline.
+
+    Attributes:
+        section: its place in the recipe.
+        note: what its figures assume.
+    """
+
+    section: str
+    make_job: MakeJob
+    estimate: Estimate
+    note: str = ""
+
+
+def trainings(recipe: SequentialRecipe | SelfTrainingRecipe, folder: Path, *, num_gpus: int) -> Iterator[Training]:
+    """Check a pipeline's problems and count its trainings. Those that repeat another one are left out.
+
+    Args:
+        folder: for made-up files, which must stay as long as the trainings are used.
+
+    Raises:
+        InputError: the real run would refuse the recipe, its data or its model.
+    """
+    is_sequential = isinstance(recipe, SequentialRecipe)
+    path = recipe.samples.problems if isinstance(recipe, SequentialRecipe) else recipe.problems
+    problems = list(read_problems([path]))
+    held_out = [HeldOut.read(each) for each in recipe.held_out_files]
+    check_apart(((row.id, row.problem) for row in problems), held_out, name=str(path))
+    first = recipe.generator if isinstance(recipe, SequentialRecipe) else recipe.supervised
+    model = str(folder / "model")
+    if first is not None:
+        checked = changed(first, {"disjoint_from": (*first.disjoint_from, *recipe.held_out_files)})
+        found = estimate(quorum.generator.ssft.train.job, checked, num_gpus=num_gpus)
+        yield Training("generator" if is_sequential else "supervised", quorum.generator.ssft.train.job, found)
+        found.session.base.config.save_pretrained(model)
+        found.session.tokenizer.save_pretrained(model)
+    samples = folder / "samples.jsonl"
+    if isinstance(recipe, SequentialRecipe):
+        evaluator = changed(recipe.evaluator, {"model.from_": model, "data.paths": (samples,), "validation": None})
+        made_up = MadeUp(problems[: recipe.samples.limit], recipe.samples.num_samples, recipe.samples.max_tokens)
+        yield made_up.training("evaluator", quorum.evaluator.train.job, evaluator, samples, num_gpus)
+        return
+    model = model if recipe.model is None else model_source(recipe.model)
+    training = with_chat(changed(recipe, {"model": model}), read_card(Path(model))).training
+    data = (changed(training.data[0], {"path": samples}), *training.data[1:])
+    num_kept = min(recipe.keep.per_problem or recipe.sampling.num_samples, recipe.sampling.num_samples)
+    made_up = MadeUp(problems[: recipe.problems_per_round], num_kept, recipe.sampling.max_tokens)
+    training = changed(training, {"model.from_": model, "data": data})
+    yield made_up.training("training", quorum.generator.ssft.train.job, training, samples, num_gpus)
+
+
+@dataclass(frozen=True)
+class MadeUp:
+    """Samples with lengths between a quarter of `max_tokens` and all of it, every second one correct."""
+
+    problems: Sequence[ProblemRow]
+    num_samples: int
+    max_tokens: int
+
+    def training(self, section: str, make_job: MakeJob, recipe: Any, path: Path, num_gpus: int) -> Training:
+        """Count a training on the samples of some problems, and scale its steps to all of them."""
+        needed = math.ceil(NUM_STEPS * recipe.batch.tokens / (self.num_samples * self.max_tokens))
+        problems = self.problems[: max(MIN_PROBLEMS, needed)]
+        with atomic_file(path) as file:
+            write_lines(self._lines(problems, load_tokenizer(recipe.model.from_)), file)
+        found = estimate(make_job, changed(recipe, {"length.skip_too_long": True}), num_gpus=num_gpus)
+        if recipe.run.max_steps is None:
+            found = replace(found, num_steps=round(found.num_steps * len(self.problems) / len(problems)))
+        note = (
+            f"on made-up samples: {self.num_samples:,} for each of {len(self.problems):,} problems, with "
+            f"{self.max_tokens // 4:,} to {self.max_tokens:,} tokens"
+        )
+        return Training(section, make_job, found, note)
+
+    def _lines(self, problems: Sequence[ProblemRow], tokenizer: Any) -> Iterator[str]:
+        per_repeat = len(tokenizer(WORDS * 10, add_special_tokens=False)["input_ids"]) / 10
+        lengths = random.Random(0)
+        for problem, sample in itertools.product(problems, range(self.num_samples)):
+            length = lengths.randint(self.max_tokens // 4, self.max_tokens) if sample else self.max_tokens
+            row = {
+                "id": problem.id,
+                "sample": sample,
+                "problem": problem.problem,
+                "expected_answer": "0",
+                "generation": f"{sample}{WORDS * int(length / per_repeat)}",
+                "predicted_answer": str(sample % 2),
+                "symbolic_correct": sample % 2 == 0,
+            }
+            yield json.dumps(row)

@@ -1,0 +1,70 @@
+"""Writing trained weights as a Hugging Face model folder. All of it happens on the CPU."""
+
+from pathlib import Path
+from typing import Any
+
+import torch
+from torch import Tensor
+from transformers import AutoModelForCausalLM, PreTrainedModel, PreTrainedTokenizerBase
+
+from quorum.errors import InputError, QuorumError
+from quorum.models.loading import load_tokenizer, read_weights
+from quorum.training.models import add_adapters, base_model
+from quorum.training.settings import TrainingRecipe
+
+
+def save_model(
+    model: PreTrainedModel,
+    weights: dict[str, Tensor],
+    tokenizer: PreTrainedTokenizerBase,
+    folder: Path,
+    *,
+    dtype: torch.dtype,
+) -> None:
+    """Write the model's configuration, the given weights, which have the type `dtype`, and the tokenizer."""
+    model.save_pretrained(folder, state_dict=weights)
+    config: Any = model.config
+    for part in (config, *(getattr(config, name, None) for name in config.sub_configs)):
+        if part is not None:
+            part.dtype = dtype  # save_pretrained wrote the dtype of the weights in training
+    config.save_pretrained(folder)
+    tokenizer.save_pretrained(folder)
+
+
+def save_merged(
+    recipe: TrainingRecipe,
+    adapters: dict[str, Tensor],
+    tokenizer: PreTrainedTokenizerBase,
+    folder: Path,
+    *,
+    dtype: torch.dtype,
+) -> None:
+    """Write the model that a recipe starts from, with trained adapters merged into it.
+
+    PEFT merges in place, so it gets a new copy of the model: the one in training may be sharded, or train on.
+    """
+    assert recipe.lora is not None
+    section = recipe.model.model_copy(update={"attention": None})
+    adapted: Any = add_adapters(
+        base_model(section, tokenizer, seed=recipe.seed, dtype=dtype), recipe.lora, seed=recipe.seed
+    )
+    with torch.no_grad():
+        for name, weight in adapters.items():
+            adapted.get_parameter(name).copy_(weight)
+    merged = adapted.merge_and_unload(safe_merge=True)
+    save_model(merged, merged.state_dict(), tokenizer, folder, dtype=dtype)
+
+
+def check_export(folder: Path) -> None:
+    """Load a model that was just written, so that no run counts as finished with one that nobody can use.
+
+    Raises:
+        QuorumError: it cannot be loaded, or lacks weights.
+    """
+    try:
+        read_weights(AutoModelForCausalLM, str(folder), dtype="auto")
+        load_tokenizer(str(folder))
+    except InputError as error:
+        raise QuorumError(
+            f"the trained model cannot be loaded again, so it was not kept: {error} The checkpoints are intact."
+        ) from error
