@@ -4,6 +4,7 @@ import contextlib
 import json
 import operator
 import os
+import sys
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
@@ -11,6 +12,8 @@ from pathlib import Path
 
 from quorum.answers import Grade, grade
 from quorum.errors import InputError
+from quorum.reranking.excerpts import Excerpt, Excerpts
+from quorum.reranking.kept_texts import KeptTexts
 from quorum.samples import ReadCounts, ReadOptions
 from quorum.samples.importers.base import text_id
 from quorum.samples.parse import shown
@@ -152,6 +155,8 @@ class ProblemRows:
         unanswered: names for the texts of graded rows without an answer; equal texts have the same name.
         texts_answer: these names are the answers; see `let_texts_answer`.
         nan_scores: samples whose score is not a number.
+        num_chars: the length of each solution with its reasoning.
+        excerpts: for a reranker; see `Excerpts`.
         greedy: the greedy sample, if it does not vote; see `separate_greedy`.
     """
 
@@ -164,6 +169,8 @@ class ProblemRows:
     unanswered: dict[int, str] = field(default_factory=dict)
     texts_answer: bool = False
     nan_scores: set[int] = field(default_factory=set)
+    num_chars: dict[int, int] = field(default_factory=dict)
+    excerpts: dict[int, Excerpt] = field(default_factory=dict)
     greedy: int | None = None
 
     @property
@@ -207,14 +214,28 @@ class RowsByProblem:
     """Rows collected by problem id.
 
     Args:
-        max_text_bytes: solution texts are kept until they fill this many bytes.
+        max_text_bytes: of solutions, which are shortened to fit. `sys.maxsize` keeps them whole, with their reasoning.
+        max_excerpt_chars: see `Excerpts`.
     """
 
-    def __init__(self, max_text_bytes: int) -> None:
-        self.problems: dict[str, ProblemRows] = {}
+    def __init__(self, max_text_bytes: int, max_excerpt_chars: int = 0) -> None:
         self.num_rows = 0
-        self.num_dropped_texts = 0
-        self._text_bytes_left = max_text_bytes
+        self._problems: dict[str, ProblemRows] = {}
+        self._texts = None if max_text_bytes == sys.maxsize else KeptTexts(max_text_bytes)
+        self._excerpts = Excerpts(max_excerpt_chars)
+
+    @property
+    def num_dropped_texts(self) -> int:
+        return 0 if self._texts is None else self._texts.num_dropped
+
+    def finish(self) -> list[ProblemRows]:
+        """The problems, with the texts and excerpts that were kept."""
+        for (problem_id, sample), text in ({} if self._texts is None else self._texts.texts()).items():
+            candidates = self._problems[problem_id].candidates
+            candidates[sample] = replace(candidates[sample], generation=text)
+        for problem_id, excerpts in self._excerpts.by_problem.items():
+            self._problems[problem_id].excerpts = excerpts
+        return list(self._problems.values())
 
     def add(self, row: Row, answer: str | None) -> None:
         """Add a row with its answer.
@@ -223,7 +244,7 @@ class RowsByProblem:
             InputError: it contradicts another row of its problem, or has the same key.
         """
         self.num_rows += 1
-        problem = self.problems.setdefault(row.id, ProblemRows(row.id))
+        problem = self._problems.get(row.id) or self._problems.setdefault(row.id, ProblemRows(row.id))
         problem.text = _agreed(problem.text or None, row.problem.strip() or None, "texts", row) or ""
         problem.expected = _agreed(problem.expected, row.expected_answer, "expected answers", row, same=_are_equal)
         if row.sample in problem.candidates:
@@ -231,7 +252,7 @@ class RowsByProblem:
                 f"sample {row.sample} of problem {shown(row.id)} appears twice. Number the samples of a problem "
                 "0, 1, 2, ... across its files."
             )
-        problem.candidates[row.sample] = as_candidate(row, answer, self._kept(row.generation))
+        self._add_solution(problem, row, answer)
         if row.temperature is not None:
             problem.temperatures[row.sample] = row.temperature
         if row.symbolic_correct is not None:
@@ -241,13 +262,18 @@ class RowsByProblem:
         if row.has_nan_score:
             problem.nan_scores.add(row.sample)
 
-    def _kept(self, text: str) -> str:
-        num_bytes = len(text.encode("utf-8", "surrogatepass"))
-        if num_bytes > self._text_bytes_left:
-            self.num_dropped_texts += 1
-            return ""
-        self._text_bytes_left -= num_bytes
-        return text
+    def _add_solution(self, problem: ProblemRows, row: Row, answer: str | None) -> None:
+        reasoning = (row.model_extra or {}).get("reasoning")
+        reasoning = reasoning if isinstance(reasoning, str) else ""
+        if self._texts is None:
+            candidate = as_candidate(row, answer, row.generation)
+            candidate = replace(candidate, reasoning=reasoning) if reasoning else candidate
+        else:
+            candidate = as_candidate(row, answer, "")
+            self._texts.add(row.key, row.generation or reasoning)
+        problem.candidates[row.sample] = candidate
+        problem.num_chars[row.sample] = len(reasoning) + len(row.generation)
+        self._excerpts.add(row.id, row.sample, row.generation, reasoning)
 
 
 def _are_equal(answer: str, other: str) -> bool:

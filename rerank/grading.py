@@ -3,15 +3,15 @@
 import re
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property, partial
-from itertools import islice
 from typing import NamedTuple
 
 from quorum.answers import Grouping, as_asked, group
 from quorum.answers.policy import Policy
 from quorum.errors import InputError
 from quorum.programs.solutions import read_answer, with_language
+from quorum.reranking.excerpts import Excerpt
 from quorum.reranking.gathering import ProblemRows, RowsByProblem, let_texts_answer, separate_greedy
 from quorum.reranking.judge import Judge, JudgedAnswers, judge_answers
 from quorum.reranking.repeats import join_repeats
@@ -25,6 +25,7 @@ from quorum.types import Candidate, Problem
 PAGE_BYTES = 32 * 2**20  # solution texts kept for the report's page
 ALONE_S = 0.25  # shorter jobs finish before worker processes would have started
 ROWS_PER_TASK = 1024
+CHARS_PER_TASK = 2_000_000
 
 
 class Unread(NamedTuple):
@@ -92,6 +93,9 @@ class GradedProblem:
         also_correct: other clusters that a judge or the grades in the file accept. They stay separate when votes are
             counted.
         grades: a grade per candidate from the file, if these decide; None for a candidate without one.
+        num_chars: the length of each candidate with its reasoning, whatever is kept of its text.
+        excerpts: by sample index, what a reranker reads; empty if they did not fit. None if none were asked for, so
+            that it reads the candidates.
     """
 
     problem: Problem
@@ -103,6 +107,13 @@ class GradedProblem:
     given_grades: GivenGrades | None = None
     also_correct: frozenset[int] = frozenset()
     grades: tuple[bool | None, ...] = ()
+    num_chars: tuple[int, ...] = field(default=(), compare=False)
+    excerpts: Mapping[int, Excerpt] | None = field(default=None, compare=False)
+
+    @property
+    def is_read(self) -> bool:
+        """Whether a reranker can read all its solutions."""
+        return self.excerpts is None or len(self.excerpts) >= len(self.candidates)
 
     def is_correct(self, label: int | None) -> bool:
         """Whether a cluster is correct; False for no answer."""
@@ -205,6 +216,7 @@ def grade_rows(
     need_expected: bool = True,
     skip_unlabelled: bool = False,
     page_bytes: int = PAGE_BYTES,
+    excerpt_chars: int = 0,
     limit: int | None = None,
     judge: Judge | None = None,
 ) -> Graded:
@@ -221,7 +233,8 @@ def grade_rows(
         re_extract: extract answers even from rows that have a predicted answer.
         need_expected: require an expected answer or a `symbolic_correct` for every problem.
         skip_unlabelled: leave out problems that have neither.
-        page_bytes: UTF-8 bytes of solution text to keep.
+        page_bytes: UTF-8 bytes of solution text to keep; see `RowsByProblem`.
+        excerpt_chars: characters to keep for a reranker; see `Excerpts`.
         limit: use only this many problems, in the order of their first rows; None for all.
         judge: compares answers with the expected one where Quorum cannot.
 
@@ -229,14 +242,14 @@ def grade_rows(
         InputError: no rows, a problem that cannot be graded, rows that contradict each other, or a row with Python code
             that has not been run.
     """
-    collected = RowsByProblem(page_bytes)
+    collected = RowsByProblem(page_bytes, excerpt_chars)
     extract = partial(extract_answers, last_number=last_number)
     if limit is not None:
         rows = first_problems(rows, limit, problem_id=lambda row: row.id)
     with Pool(workers or num_workers()) as pool:
         for row, answer in _with_answers(map(with_language, rows), extract, pool=pool, re_extract=re_extract):
             collected.add(row, answer)
-        problems = sorted(collected.problems.values(), key=lambda problem: (natural_order(problem.id), problem.id))
+        problems = sorted(collected.finish(), key=lambda problem: (natural_order(problem.id), problem.id))
         problems, notes = join_repeats(problems)
         num_problems = len(problems)
         _check(problems, need_expected=need_expected, skip_unlabelled=skip_unlabelled)
@@ -248,7 +261,7 @@ def grade_rows(
         answers = ((problem.text, problem.answers, problem.expected) for problem in problems)
         groupings = list(pool.map(partial(group_answers, policy=policy), answers, alone_s=ALONE_S))
     verdicts, judged = judge_answers(problems, groupings, judge=judge, policy=policy)
-    results = [_grade(*found) for found in zip(problems, groupings, verdicts, strict=True)]
+    results = [_grade(*found, has_excerpts=excerpt_chars > 0) for found in zip(problems, groupings, verdicts, strict=True)]
     return Graded(
         problems=tuple(graded for graded, _, _ in results),
         greedy=tuple(greedy for _, greedy, _ in results),
@@ -270,14 +283,27 @@ def _with_answers(
     waiting: deque[list[Row]] = deque()
 
     def solutions() -> Iterator[list[Unread | None]]:
-        iterator = iter(rows)
-        while chunk := list(islice(iterator, ROWS_PER_TASK)):
+        for chunk in _chunks(rows):
             waiting.append(chunk)
             yield [_solution(row) if re_extract or not row.is_extracted else None for row in chunk]
 
     for answers in pool.map(extract, solutions(), alone_s=ALONE_S):
         for row, answer in zip(waiting.popleft(), answers, strict=True):
             yield row, answer if re_extract or not row.is_extracted else row.predicted_answer
+
+
+def _chunks(rows: Iterable[Row]) -> Iterator[list[Row]]:
+    """Lists of rows that take little memory, however long their texts are."""
+    chunk, num_chars = list[Row](), 0
+    for row in rows:
+        chunk.append(row)
+        reasoning = (row.model_extra or {}).get("reasoning")
+        num_chars += len(row.generation) + (len(reasoning) if isinstance(reasoning, str) else 0)
+        if len(chunk) == ROWS_PER_TASK or num_chars > CHARS_PER_TASK:
+            yield chunk
+            chunk, num_chars = [], 0
+    if chunk:
+        yield chunk
 
 
 def _solution(row: Row) -> Unread:
@@ -316,7 +342,7 @@ def _check(problems: Sequence[ProblemRows], *, need_expected: bool, skip_unlabel
 
 
 def _grade(
-    problem: ProblemRows, grouping: Grouping, verdicts: Mapping[int, bool]
+    problem: ProblemRows, grouping: Grouping, verdicts: Mapping[int, bool], *, has_excerpts: bool
 ) -> tuple[GradedProblem, bool | None, int]:
     """The graded problem, whether its separate greedy sample is correct, and the number of disagreeing grades.
 
@@ -346,6 +372,8 @@ def _grade(
         given_grades=given,
         also_correct=frozenset(accepted.intersection(label for label in labels if label is not None)),
         grades=grades[:num_votes],
+        num_chars=tuple(problem.num_chars[sample] for sample in order[:num_votes]),
+        excerpts=problem.excerpts if has_excerpts else None,
     )
     num_disagreements = sum(is_correct[sample] != grade for sample, grade in problem.given_grades.items())
     greedy = None

@@ -20,12 +20,11 @@ from itertools import chain
 from pathlib import Path
 
 from quorum.errors import InputError
-from quorum.lab.studies.sample_sets import is_first
 from quorum.reranking.grading import GradedProblem, grade_rows
-from quorum.reranking.learned.checks import answer_value
+from quorum.reranking.learned.reading import answer_value
 from quorum.samples.rows import Row
 
-GROUPS = {  # measured in docs/results.md
+GROUPS = {  # measured in docs/reranker.md
     "ten open models of 2 to 10 billion parameters": (
         "Meta-Llama-3-8B-Instruct", "Meta-Llama-3.1-8B-Instruct", "Phi-3-mini-4k-instruct", "Phi-3.5-mini-instruct",
         "Qwen2-7B-Instruct", "Qwen2.5-3B-Instruct", "Qwen2.5-7B-Instruct", "Yi-1.5-9B-Chat", "gemma-2-2b-it",
@@ -42,7 +41,7 @@ GROUPS = {  # measured in docs/results.md
         "reka-core-20240501",
     ),
 }  # fmt: skip
-BY_ACCURACY = (  # on the first half of the problems, without the larger open models; these teach the starting weights
+BY_ACCURACY = (  # without the larger open models; these teach the prior
     "gemma-2-2b-it", "Meta-Llama-3-8B-Instruct", "claude-3-haiku-20240307", "gpt-3.5-turbo-0125",
     "Phi-3-mini-4k-instruct", "gemma-2-9b-it", "reka-core-20240501", "Meta-Llama-3.1-8B-Instruct",
     "Phi-3.5-mini-instruct", "Yi-1.5-9B-Chat", "Qwen2-7B-Instruct", "gpt-4-0314", "Qwen2.5-3B-Instruct",
@@ -55,9 +54,9 @@ _JSON = re.compile(r'"reasoning"\s*:\s*"(.*?)"?\s*,?\s*"answer"\s*:\s*"?(.*?)"?\
 _ESCAPE = re.compile(r'\\["\\]|\\n(?!eq?\b|eg\b|u\b|abla|ot\b|mid)')
 
 
-def graded_group(models: Sequence[str], half: int) -> list[GradedProblem]:
-    """One half of the problems, with the solutions by some models."""
-    return [_solved_by(models, problem) for problem in _graded() if is_first(problem) == (half == 0)]
+def graded_group(models: Sequence[str]) -> list[GradedProblem]:
+    """The problems with the solutions by some models."""
+    return [_solved_by(models, problem) for problem in _graded()]
 
 
 @cache

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, TypeVar, U
 
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, unknown
+from quorum.reranking.excerpts import QUICK_CHARS
 from quorum.reranking.grading import Graded, grade_rows
 from quorum.reranking.judge import Judge, default_cache
 from quorum.reranking.misfits import Misfits
@@ -149,6 +150,7 @@ def grade_samples(
     data: SampleData,
     *,
     page_bytes: int = 0,
+    excerpts: bool | int = False,
     progress: bool = False,
     **options: Unpack[SampleOptions],
 ) -> GradedSamples:
@@ -158,6 +160,7 @@ def grade_samples(
         data: a file, a folder, `-` for standard input, or several of these; or a list of dicts, a pandas DataFrame or a
             `datasets.Dataset`.
         page_bytes: UTF-8 bytes of solution text to keep in memory.
+        excerpts: keep what a reranker reads: of a few thousand samples, or up to this many characters.
         progress: show progress on standard error.
         options: see SampleOptions.
 
@@ -179,6 +182,7 @@ def grade_samples(
         workers=given.get("workers", 1),
         skip_unlabelled=given.get("skip_unlabelled", False),
         page_bytes=page_bytes,
+        excerpt_chars=QUICK_CHARS if excerpts is True else excerpts,
         limit=given.get("limit"),
         judge=load_judge(given["judge"]) if given.get("judge") else None,
         **extraction,

@@ -14,10 +14,10 @@ from itertools import pairwise
 
 from quorum.reranking.learned.equations import equations, formulas
 
-MOST_TOKENS = 500  # in a line; longer ones are data or loops, not calculations
-MOST_DIGITS = 15
-LARGEST = 1e15
-DEEPEST = 20  # brackets inside brackets
+MAX_TOKENS = 500  # in a line; longer ones are data or loops, not calculations
+MAX_DIGITS = 15
+MAX_VALUE = 1e15
+MAX_DEPTH = 20  # brackets inside brackets
 ROUNDED = 1e-3  # error of an expression with rounded numbers, as a share of its value
 
 NUMBER = r"\d{1,3}(?:,\d{3})+(?![\d,])(?:\.\d+)?|\d+(?:\.\d+)?|\.\d+"
@@ -39,6 +39,7 @@ _TOKEN = re.compile(
     re.VERBOSE,
 )
 _EQUALS = re.compile(r"=|≈|≃|\\approx")
+_EQUALS_OPERAND = re.compile(rf"(?:{_EQUALS.pattern})(?! ?[A-Za-z]|\s*$)")  # a right side cannot start with a word
 _OPERATORS = {"\\times": "*", "×": "*", "·": "*", "∙": "*", "⋅": "*", "\\cdot": "*", "\\div": "/", "÷": "/"}
 _OPERATORS |= {"−": "-", "–": "-", "**": "^", **{sign: sign for sign in "+-*/^"}}
 _OPERANDS = frozenset({"number", "open", "fraction", "root", "pi"})
@@ -72,7 +73,7 @@ def calculations(text: str) -> list[Calculation]:
     """The calculations of a text, in their order. Positions count from the start of their line."""
     if _EQUALS.search(text) is None:
         return []
-    return [found for line in text.split("\n") if _EQUALS.search(line) for found in _in_line(line)]
+    return [found for line in text.split("\n") if _EQUALS_OPERAND.search(line) for found in _in_line(line)]
 
 
 def marked(text: str) -> list[tuple[int, int, bool]]:
@@ -80,7 +81,7 @@ def marked(text: str) -> list[tuple[int, int, bool]]:
     found = [(step.start, step.end, step.is_right) for step in equations(text)]
     spans, line_start = formulas(text), 0
     for line in text.split("\n"):
-        if _EQUALS.search(line):
+        if _EQUALS_OPERAND.search(line):
             for step in _in_line(line):
                 start, end = line_start + step.start, line_start + step.end
                 next_formula = bisect_right(spans, (start, len(text)))
@@ -93,7 +94,7 @@ def marked(text: str) -> list[tuple[int, int, bool]]:
 
 def number(text: str) -> float | None:
     """The value of a number as people write it, or None."""
-    return float(text.replace(",", "")) if len(text) <= MOST_DIGITS else None
+    return float(text.replace(",", "")) if len(text) <= MAX_DIGITS else None
 
 
 def corrected(found: Sequence[Calculation], answer: float) -> float:
@@ -149,11 +150,11 @@ def _tokens(line: str) -> _Tokens:
 
 @lru_cache(maxsize=20_000)  # solutions to the same problem share many lines
 def _in_line(line: str) -> tuple[Calculation, ...]:
-    if len(line) > 20 * MOST_TOKENS:
+    if len(line) > 20 * MAX_TOKENS:
         return ()
     tokens = _tokens(line)
     signs = [i for i, kind in enumerate(tokens.kinds) if kind == "equals"]
-    if not signs or len(tokens.kinds) > MOST_TOKENS:
+    if not signs or len(tokens.kinds) > MAX_TOKENS:
         return ()
     ends = [-1, *signs, len(tokens.kinds)]
     sides = [_sides(tokens, start + 1, end) for start, end in pairwise(ends)]
@@ -291,7 +292,7 @@ class _Reader:
             self.at += 1
             value /= 100
         self._skip_units()
-        if not abs(value) < LARGEST:
+        if not abs(value) < MAX_VALUE:
             raise _NoValueError
         return value
 
@@ -327,7 +328,7 @@ class _Reader:
 
     def _group(self) -> float:
         self._depth += 1
-        if self._kind() != "open" or self._depth > DEEPEST:
+        if self._kind() != "open" or self._depth > MAX_DEPTH:
             raise _NoValueError
         self.at += 1
         value = self.total()

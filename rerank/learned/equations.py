@@ -19,7 +19,7 @@ from quorum.answers.numeric import Point, evaluate
 from quorum.answers.parser import parse
 from quorum.answers.policy import Inaccurate, ParseError, Unevaluable
 
-LONGEST = 300  # characters of one side of an equation
+MAX_CHARS = 300  # characters of one side of an equation
 ROUNDED = 2e-3  # error of a result that was calculated with rounded numbers, as a share of it
 
 _FORMULA = re.compile(
@@ -29,6 +29,8 @@ _FORMULA = re.compile(
 _PART = re.compile(r"\\\\|\\q?quad|\\(?:begin|end)\{[a-z]{1,12}\*?\}|\\(?:implies|Rightarrow|to)\b|[,;](?=\s|\\)|\n\n")
 _EQUALS = re.compile(r"(?<![<>!:])=|\\approx\b|≈")
 _OTHER_RELATION = re.compile(r"\\(?:equiv|neq?|leq?|geq?|sim|cong|[lg]t)\b|[<>≤≥≠≡]|mod")
+_VARIABLE = re.compile(r"(?<![A-Za-z\\])(?:[a-dfj-z]|[ABD-HJ-OQ-Z]|[A-Z]{2,3}(?![ (]))(?![A-Za-z])(?<!\d.)(?<!\d\s.)")
+_BINDS_LETTERS = re.compile(r"\\(?:sum|prod|i?int|lim|text|math|mbox|operator|begin|color)")
 _DECIMAL = re.compile(r"\d\.\d")
 _PLAIN_DECIMAL = re.compile(r"-?[\d,]*\.(\d+)")
 
@@ -47,6 +49,11 @@ def equations(text: str) -> list[Equation]:
     if "=" not in text and "approx" not in text:
         return []
     return [found for formula in _FORMULA.finditer(text) for found in _in_formula(text, formula)]
+
+
+def has_wrong_equation(text: str) -> bool:
+    """Whether a calculation in the formulas of a text is wrong."""
+    return not all(equation.is_right for equation in equations(text))
 
 
 def formulas(text: str) -> list[tuple[int, int]]:
@@ -69,17 +76,23 @@ def _in_formula(text: str, formula: re.Match[str]) -> Iterator[Equation]:
     ends = [(first, first), *(cut.span() for cut in _PART.finditer(text, first, last)), (last, last)]
     for (_, start), (end, _) in pairwise(ends):
         signs = [(start, start), *(sign.span() for sign in _EQUALS.finditer(text, start, end)), (end, end)]
-        sides = [(a, b, _side(text[a:b])) for (_, a), (b, _) in pairwise(signs)]
-        for (left_start, _, left), (_, right_end, right) in pairwise(sides):
-            if left and right and (left.is_calculated or right.is_calculated):
+        sides = [(a, b, _has_variable(text[a:b])) for (_, a), (b, _) in pairwise(signs)]
+        for (left_start, left_end, skips_left), (right_start, right_end, skips_right) in pairwise(sides):
+            left = None if skips_left or skips_right else _side(text[left_start:left_end])
+            if left and (right := _side(text[right_start:right_end])) and (left.is_calculated or right.is_calculated):
                 yield Equation(left_start, right_end, _are_equal(left, right))
+
+
+def _has_variable(side: str) -> bool:
+    """Whether a side is sure to have no value, which saves parsing most of them."""
+    return _VARIABLE.search(side) is not None and _BINDS_LETTERS.search(side) is None
 
 
 @lru_cache(maxsize=20_000)  # solutions to the same problem share many formulas
 def _side(text: str) -> _Side | None:
     """The value of an expression; None if it has none, or depends on variables."""
     text = text.replace("&", "").strip().rstrip(".,")
-    if not text or len(text) > LONGEST:
+    if not text or len(text) > MAX_CHARS:
         return None
     point = Point()
     try:

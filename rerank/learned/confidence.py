@@ -1,0 +1,115 @@
+"""From the logits of a problem's answers to the probability that each is right.
+
+The answers compete in a softmax with one more row, "no answer is right". Its features know the number of samples, so
+one sample does not count as a unanimous vote. Calibration learns their weights, and a temperature, from held-out logits.
+
+Shapes: see `subsets.py`; F features.
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+import numpy as np
+
+from quorum.metrics import BoolArray
+from quorum.reranking.learned.feature import Feature
+from quorum.reranking.learned.softmax import Groups, Prior, Regression
+from quorum.reranking.learned.subsets import Subsets
+from quorum.types import FloatArray
+
+L2 = 2.0
+INTERCEPT_STD = 0.05  # leaves the intercept nearly free
+MIN_TEMPERATURE = 0.05  # keeps the order of the answers
+
+
+class Evidence(NamedTuple):
+    """Subsets with the logit of each answer, and that of each sample alone."""
+
+    subsets: Subsets
+    answers_A: FloatArray
+    solutions_S: FloatArray
+
+
+def _solutions(evidence: Evidence) -> FloatArray:
+    subsets = evidence.subsets
+    total_Q = subsets.subset_sum(subsets.answer_sum(evidence.solutions_S[subsets.sample_D]))
+    return total_Q / subsets.subset_sum(subsets.votes_A).clip(min=1)
+
+
+_ENTRIES: tuple[Feature[Evidence, FloatArray], ...] = (
+    Feature("none", "no answer is right", lambda e: np.ones(len(e.subsets.sizes_Q))),
+    Feature(
+        "none_top_share",
+        "no answer is right, times the share of the most frequent answer",
+        lambda e: e.subsets.subset_max(e.subsets.votes_A) / e.subsets.sizes_Q,
+    ),
+    Feature(
+        "none_answered",
+        "no answer is right, times the share of solutions with an answer",
+        lambda e: e.subsets.subset_sum(e.subsets.votes_A) / e.subsets.sizes_Q,
+    ),
+    Feature(
+        "none_distinct",
+        "no answer is right, times the logarithm of the number of distinct answers plus one",
+        lambda e: np.log1p(e.subsets.num_answers_Q),
+    ),
+    Feature("none_few", "no answer is right, divided by the number of solutions", lambda e: 1 / e.subsets.sizes_Q),
+    Feature(
+        "none_log_n",
+        "no answer is right, times the logarithm of the number of solutions",
+        lambda e: np.log(e.subsets.sizes_Q),
+    ),
+    Feature(
+        "none_best",
+        "no answer is right, times the largest logit of an answer",
+        lambda e: e.subsets.subset_max(e.answers_A),
+    ),
+    Feature("none_solutions", "no answer is right, times the mean logit of the single solutions", _solutions),
+)
+NONE_FEATURES = {feature.name: feature for feature in _ENTRIES}
+
+
+def answer_probs(evidence: Evidence, weights: Mapping[str, float]) -> FloatArray:
+    """The probability that each answer is right; (A,). Those of a subset sum to at most 1."""
+    subsets = evidence.subsets
+    none_Q = np.zeros(len(subsets.sizes_Q))
+    for name, feature in NONE_FEATURES.items():
+        if name in weights:
+            none_Q += weights[name] * feature.function(evidence)
+    max_Q = np.maximum(subsets.subset_max(evidence.answers_A), none_Q)
+    odds_A = np.exp(evidence.answers_A - max_Q[subsets.subset_A])
+    probs_A: FloatArray = odds_A / (subsets.subset_sum(odds_A) + np.exp(none_Q - max_Q))[subsets.subset_A]
+    return probs_A
+
+
+def calibrate(
+    evidence: Evidence, is_right_A: BoolArray, importance_Q: FloatArray, prior: Mapping[str, float]
+) -> tuple[float, dict[str, float]]:
+    """The factor for the logits of the answers, and the weights of NONE_FEATURES for logits times this factor."""
+    subsets = evidence.subsets
+    none_QF = np.column_stack([feature.function(evidence) for feature in _ENTRIES])
+    answer_rows = np.arange(len(is_right_A)) + subsets.subset_A
+    none_rows = subsets.num_answers_Q.cumsum() + np.arange(len(none_QF))
+    features_RF = np.zeros((len(answer_rows) + len(none_rows), 1 + len(_ENTRIES)))
+    features_RF[answer_rows, 0], features_RF[none_rows, 1:] = evidence.answers_A, none_QF
+    is_right_R = np.zeros(len(features_RF), dtype=bool)
+    is_right_R[answer_rows], is_right_R[none_rows] = is_right_A, subsets.subset_sum(is_right_A.astype(float)) == 0
+    groups = Groups(features_RF, is_right_R, subsets.num_answers_Q + 1, subsets.problem_Q, importance_Q)
+    mean_F = np.array([1.0, *(prior.get(name, 0.0) for name in NONE_FEATURES)])
+    std_F = np.array([2.0, INTERCEPT_STD, *none_QF[:, 1:].std(axis=0).clip(min=0.2)])
+    factor, *weights = Regression(groups.informative(), Prior(mean_F, std_F, L2)).fit().tolist()
+    found, factor = dict(zip(NONE_FEATURES, weights, strict=True)), max(factor, MIN_TEMPERATURE)
+    return factor, found | {"none_best": found["none_best"] / factor}
+
+
+def platt(logits_S: FloatArray, is_right_S: BoolArray, importance_S: FloatArray) -> tuple[float, float]:
+    """Slope and intercept that turn logits into those of P(correct).
+
+    Source: Platt 1999, Probabilistic outputs for support vector machines.
+    """
+    features_S2F = np.zeros((len(logits_S), 2, 2))
+    features_S2F[:, 0, 0], features_S2F[:, 0, 1] = logits_S, 1
+    is_right_R, sizes_S = np.column_stack([is_right_S, ~is_right_S]).ravel(), np.full(len(logits_S), 2)
+    groups = Groups(features_S2F.reshape(-1, 2), is_right_R, sizes_S, np.zeros_like(sizes_S), importance_S)
+    slope, intercept = Regression(groups, Prior(np.array([1.0, 0.0]), np.array([1.0, INTERCEPT_STD]), L2)).fit()
+    return max(float(slope), MIN_TEMPERATURE), float(intercept)
