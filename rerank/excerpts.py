@@ -18,7 +18,7 @@ HESITATIONS = ("wait", "however", "but ", "alternatively", "hmm", "maybe", "perh
 QUICK_CHARS = 6_000_000  # the budget of a report or a plan: a few seconds of reading
 TRAINING_CHARS = 100_000_000
 SAMPLE_COST = 100  # of a sample beside its text, in characters
-MIN_PROBLEMS = 50  # that are kept whatever they cost
+MIN_PROBLEMS = 100  # that are kept whatever they cost
 
 
 @dataclass(frozen=True, slots=True)

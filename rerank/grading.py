@@ -261,7 +261,9 @@ def grade_rows(
         answers = ((problem.text, problem.answers, problem.expected) for problem in problems)
         groupings = list(pool.map(partial(group_answers, policy=policy), answers, alone_s=ALONE_S))
     verdicts, judged = judge_answers(problems, groupings, judge=judge, policy=policy)
-    results = [_grade(*found, has_excerpts=excerpt_chars > 0) for found in zip(problems, groupings, verdicts, strict=True)]
+    results = [
+        _grade(*found, has_excerpts=excerpt_chars > 0) for found in zip(problems, groupings, verdicts, strict=True)
+    ]
     return Graded(
         problems=tuple(graded for graded, _, _ in results),
         greedy=tuple(greedy for _, greedy, _ in results),

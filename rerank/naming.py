@@ -1,24 +1,31 @@
-"""How metrics and numbers are written in tables, figures and sentences. Each strategy has its name in its entry."""
+"""What metrics are called in tables, figures and sentences. Each strategy has its name in its entry."""
 
 from collections.abc import Sequence
-from html import escape
 from typing import NamedTuple, Protocol, TypeVar
 
+from quorum.reranking.formatting import aligned_table as aligned_table
+from quorum.reranking.formatting import counted as counted
+from quorum.reranking.formatting import interval as interval
+from quorum.reranking.formatting import p_value as p_value
+from quorum.reranking.formatting import percent as percent
+from quorum.reranking.formatting import points as points
+from quorum.reranking.markup import inline_html as inline_html
+from quorum.reranking.markup import to_html as to_html
 from quorum.reranking.strategies import STRATEGIES
 
+RERANKER = "reranker"
 # Metrics that are not strategies: title, description, colour.
 BASELINES = {
     "mean": ("Mean", "one sample, on average", "#7f7f7f"),
     "pass": ("Pass", "at least one sample is correct", "#7f7f7f"),
     "majk": ("Maj{k}", "one of the {k} largest clusters is correct", "#cc79a7"),
+    RERANKER: ("Reranker", "a learned reranker, cross-validated", "#882255"),
 }
-RERANKER = "reranker"  # measured in reports only
-BASELINES[RERANKER] = ("Reranker", "trained on some of these problems, measured on the others", "#009e73")
 
 
 def metric_names() -> list[str]:
     """All strategies and baselines."""
-    return [*STRATEGIES, *(name for name in BASELINES if name != RERANKER)]
+    return [*STRATEGIES, *BASELINES]
 
 
 def stem(name: str, k: int | None = None) -> str:
@@ -96,81 +103,3 @@ def colour(name: str) -> str:
 def _filled(text: str, name: str, k: int | None) -> str:
     letter = "N" if name in STRATEGIES and STRATEGIES[name].parameter == "n" else "K"
     return text.format(k=letter if k is None else k)
-
-
-def counted(number: int, noun: str) -> str:
-    """`1 problem`, `1,319 problems`."""
-    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"
-
-
-def aligned_table(head: Sequence[str], rows: Sequence[Sequence[str]], *, numeric: Sequence[int]) -> str:
-    """A Markdown table that is also aligned as plain text; `numeric` columns are aligned right."""
-    widths = [max(3, *(len(row[i]) for row in (head, *rows))) for i in range(len(head))]
-
-    def line(cells: Sequence[str]) -> str:
-        padded = (
-            cell.rjust(width) if i in numeric else cell.ljust(width)
-            for i, (cell, width) in enumerate(zip(cells, widths, strict=True))
-        )
-        return "| " + " | ".join(padded) + " |"
-
-    rule = ["-" * (width - 1) + ":" if i in numeric else "-" * width for i, width in enumerate(widths)]
-    return "\n".join([line(head), line(rule), *map(line, rows)])
-
-
-def percent(fraction: float) -> str:
-    """`69.5` for 0.6952."""
-    return f"{100 * fraction:.1f}"
-
-
-def points(fraction: float) -> str:
-    """A difference in percentage points with its sign: `-3.2` for -0.032."""
-    return f"{100 * fraction:+.1f}"
-
-
-def interval(low: float, high: float) -> str:
-    """`67.0 to 71.9`, in percent."""
-    return f"{percent(low)} to {percent(high)}"
-
-
-def p_value(p: float) -> str:
-    """`p = 0.042`, or `p < 0.001`."""
-    return "p < 0.001" if p < 0.001 else f"p = {p:.3f}"
-
-
-def inline_html(text: str) -> str:
-    """Convert a sentence with `code` and **bold** parts to HTML."""
-    html = escape(text)
-    for mark, tag in (("**", "strong"), ("`", "code")):
-        parts = html.split(mark)
-        html = "".join(f"<{tag}>{part}</{tag}>" if i % 2 else part for i, part in enumerate(parts))
-    return html
-
-
-def to_html(markdown: str) -> str:
-    """Convert the Markdown that results print: headings, lists, notes, tables, **bold** and `code`."""
-    return "".join(_block(block) for block in markdown.strip().split("\n\n"))
-
-
-def _block(block: str) -> str:
-    lines = block.splitlines()
-    if block.startswith("#"):
-        return f"<h4>{inline_html(block.lstrip('# '))}</h4>"
-    if block.startswith("- "):
-        items = "".join(f"<li>{inline_html(line.removeprefix('- '))}</li>" for line in lines)
-        return f"<ul>{items}</ul>"
-    if block.startswith(">"):
-        return "".join(f"<p>{inline_html(line.removeprefix('> '))}</p>" for line in lines)
-    return _table(lines) if block.startswith("|") else f"<p>{inline_html(block)}</p>"
-
-
-def _table(lines: list[str]) -> str:
-    head, rule, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in lines)
-    styles = [f' style="text-align: {"right" if cell.endswith(":") else "left"}"' for cell in rule]
-
-    def row(cells: list[str], tag: str) -> str:
-        filled = zip(cells, styles, strict=True)
-        return "<tr>" + "".join(f"<{tag}{style}>{escape(cell)}</{tag}>" for cell, style in filled) + "</tr>"
-
-    body = "".join(row(cells, "td") for cells in rows)
-    return f"<table><thead>{row(head, 'th')}</thead><tbody>{body}</tbody></table>"

@@ -66,7 +66,9 @@ def learn_priors(sets: Mapping[str, Sequence[Dataset]]) -> dict[str, Any]:
         found[part] = {"std": _named(names, std_F)}
         for kind, of_kind in sets.items():
             is_used_F = np.array([kind == MATHEMATICS or name not in ONLY_MATHEMATICS for name in names])
-            regression = Regression(_joined(of_kind, part, len(names)), Prior(np.where(is_used_F, 0, np.nan), std_F, L2))
+            regression = Regression(
+                _joined(of_kind, part, len(names)), Prior(np.where(is_used_F, 0, np.nan), std_F, L2)
+            )
             used = np.array(names)[is_used_F].tolist()
             found[part][kind] = [_named(used, regression.fit(np.arange(2) == half)[is_used_F]) for half in (0, 1)]
     return found

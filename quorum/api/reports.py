@@ -20,9 +20,11 @@ from quorum.api.sample_data import (
 )
 from quorum.errors import InputError, explained_imports, unknown
 from quorum.reranking.estimators.estimates import Estimate, Metric
+from quorum.reranking.formatting import counted
 from quorum.reranking.grading import Graded
-from quorum.reranking.learned.training import Expected, expected
-from quorum.reranking.naming import counted, metric_names, title, to_html
+from quorum.reranking.learned.cross_validation import CrossValidation
+from quorum.reranking.markup import to_html
+from quorum.reranking.naming import metric_names, title
 from quorum.reranking.report.comparison import (
     VERDICTS,
     MetricDifference,
@@ -31,12 +33,13 @@ from quorum.reranking.report.comparison import (
     comparison_markdown,
 )
 from quorum.reranking.report.figures import accuracy_by_samples
-from quorum.reranking.report.findings import with_reranker
-from quorum.reranking.report.folder import to_markdown, write_folder
+from quorum.reranking.report.folder import write_folder
+from quorum.reranking.report.markdown import to_markdown
 from quorum.reranking.report.report import Report, build_report, estimate_all
+from quorum.reranking.report.reranker import measure_reranker
 from quorum.reranking.report.runs import Run, graded_run, report_file, reported_run
 from quorum.reranking.stopping.replay import stopping_report
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_KS, DEFAULT_TOP_N, DEFAULT_TOP_NS
+from quorum.reranking.strategies import ALIASES, DEFAULT_K, DEFAULT_KS, DEFAULT_TOP_N, DEFAULT_TOP_NS
 from quorum.samples.write import atomic_file, write_parts
 
 if TYPE_CHECKING:
@@ -44,7 +47,7 @@ if TYPE_CHECKING:
 
 MIB = 2**20
 VERSIONED = ("quorum-math", "numpy", "scipy")  # packages that the numbers depend on
-MOST_MODELS = 20  # named in a report
+MAX_MODELS = 20  # named in a report
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -56,12 +59,12 @@ class SampleReport(Report):
     Attributes:
         samples: the graded samples that the report is about.
         estimates: the value of each metric for each problem.
-        trained: what a reranker trained on some of the samples chose on the others; None if they are too few.
+        trained: the cross-validation of a reranker; None if the samples cannot teach one.
     """
 
     samples: GradedSamples
     estimates: tuple[Estimate, ...]
-    trained: Expected | None = None
+    trained: CrossValidation | None = None
 
     def to_pandas(self) -> "DataFrame":
         """One row per metric, such as `Maj1@13`, with its value and 95% interval as fractions."""
@@ -107,7 +110,7 @@ class SampleComparison(RunComparison):
         Raises:
             InputError: a side is a saved report, which has no solutions, or the file cannot be written.
         """
-        from quorum.reranking.report.page.document import render_comparison  # slow to import
+        from quorum.reranking.report.page.comparison import render_comparison
 
         parts = render_comparison(self, *self.runs)
         with atomic_file(Path(path)) as file:
@@ -152,7 +155,7 @@ def report(
         min_samples: leave out problems with fewer samples.
         stopping: also measure how much stopping rules and partial scoring would save.
         seed: for random subsets and resamples.
-        page_mb: MiB of solution text to keep for report.html.
+        page_mb: MiB of solution text to keep for report.html. It changes no number.
         progress: show progress on standard error.
         options: how to read and grade the samples; see `quorum.api.sample_data.SampleOptions`.
 
@@ -160,12 +163,13 @@ def report(
         InputError: the data cannot be read, or a problem has no expected answer.
     """
     check_options(report, options)
-    samples = grade_samples(data, page_bytes=round(page_mb * MIB), progress=progress, **options)
+    samples = grade_samples(data, page_bytes=round(page_mb * MIB), excerpts=True, progress=progress, **options)
     graded, num_excluded = _with_enough_samples(samples.graded, min_samples)
     if progress:
         print(f"estimating on {counted(len(graded.problems), 'problem')}", file=sys.stderr, flush=True)
     settings: dict[str, Any] = {"ks": sorted(set(listed(k))), "top_ns": sorted(set(listed(top_n))), "seed": seed}
     estimates = estimate_all(graded, **settings)
+    reranker = measure_reranker(graded.problems, estimates, seed=seed)
     warnings = read_warnings(samples.counts)
     if num_excluded:
         warnings.append(f"Left out {counted(num_excluded, 'problem')} with fewer than {min_samples} samples.")
@@ -194,14 +198,17 @@ def report(
         },
         warnings=warnings,
         stopping=stopping_report(graded.problems, **settings) if stopping else None,
+        reranker=reranker,
         **settings,
     )
     if options.get("score") is not None:
         found = replace(found, score_quality=None)  # such a number ranks samples, but is not P(correct)
-    trained = expected(graded.problems)
-    found = with_reranker(found, None if trained is None else trained.gain)
-    samples = replace(samples, graded=graded)
-    return SampleReport(**_field_values(found, Report), samples=samples, estimates=tuple(estimates), trained=trained)
+    return SampleReport(
+        **_field_values(found, Report),
+        samples=replace(samples, graded=graded),
+        estimates=(*estimates, *reranker.estimates),
+        trained=reranker.validation,
+    )
 
 
 @explained_imports()
@@ -237,7 +244,7 @@ def compare(
         InputError: the data cannot be read, or the two do not have the same problems.
     """
     check_options(compare, options)
-    strategies = None if strategy is None else listed(strategy)
+    strategies = None if strategy is None else [ALIASES.get(name, name) for name in listed(strategy)]
     for name in strategies or ():
         if name not in metric_names():
             raise unknown("metric", name, metric_names())
@@ -274,7 +281,7 @@ def _run(
     if isinstance(data, SampleReport):
         samples = data.samples
     else:
-        samples = grade_samples(data, page_bytes=page_bytes, progress=progress, **options)
+        samples = grade_samples(data, page_bytes=page_bytes, excerpts=True, progress=progress, **options)
     return graded_run(
         name,
         samples.graded,
@@ -298,7 +305,7 @@ def _with_enough_samples(graded: Graded, minimum: int) -> tuple[Graded, int]:
 def _models(graded: Graded) -> list[str]:
     """The first models that the rows name."""
     names = {c.model for problem in graded.problems for c in problem.candidates if c.model is not None}
-    return sorted(names)[:MOST_MODELS]
+    return sorted(names)[:MAX_MODELS]
 
 
 def _version(name: str) -> str | None:

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, TypeVar, U
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, unknown
 from quorum.reranking.excerpts import QUICK_CHARS
+from quorum.reranking.formatting import counted
 from quorum.reranking.grading import Graded, grade_rows
 from quorum.reranking.judge import Judge, default_cache
 from quorum.reranking.misfits import Misfits
-from quorum.reranking.naming import counted
 from quorum.samples import ReadCounts, ReadOptions, Row, read_records, read_rows
 from quorum.samples.detection import REMEDY
 from quorum.samples.read import note_if_none_correct
@@ -280,7 +280,7 @@ def model_weights(path: Path) -> dict[str, float]:
     Raises:
         InputError: no problem has samples of several models.
     """
-    from quorum.reranking.report.sections import model_accuracies
+    from quorum.reranking.report.models import model_accuracies
 
     found = model_accuracies(grade_samples(path, skip_unlabelled=True).graded.problems)
     if not found:

@@ -19,7 +19,7 @@ from quorum.commands.options import (
     read_options,
 )
 from quorum.errors import InputError
-from quorum.reranking.naming import counted
+from quorum.reranking.formatting import counted
 from quorum.samples import ReadCounts, Row, read_rows, write_rows
 from quorum.terminal import Progress, inert, with_progress
 

@@ -59,7 +59,7 @@ def run(args: argparse.Namespace) -> int:
         min_samples=args.min_samples,
         stopping=args.stopping,
         seed=args.seed,
-        page_mb=args.page_mb,
+        page_mb=0 if args.output is None else args.page_mb,
         progress=not args.quiet,
         **sample_options(args),
     )

@@ -28,11 +28,11 @@ from quorum.reranking.estimators.exact import (
     maj1_curve,
     rr_all_curve,
 )
-from quorum.reranking.estimators.intervals import compare_all, intervals
+from quorum.reranking.estimators.intervals import compare_all, interval, intervals
 from quorum.reranking.estimators.monte_carlo import mean_outcomes
 from quorum.reranking.estimators.subsets import Measure
 from quorum.reranking.grading import GradedProblem, has_scores
-from quorum.reranking.naming import is_oracle
+from quorum.reranking.naming import RERANKER, is_oracle
 from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS, STRATEGIES, VOTE
 from quorum.samples.parse import shown
 from quorum.types import FloatArray
@@ -43,25 +43,37 @@ class Estimate:
     """The accuracy of one strategy or oracle at one number of samples.
 
     Attributes:
-        name: a strategy, "pass", "majk" or "mean".
+        name: a strategy, "pass", "majk", "mean" or "reranker".
         n: samples in a subset; 1 for "first" and "mean".
         k: the parameter: K or TopN; None for a strategy without one.
-        values: (num_problems,) probability that the chosen answer is correct; 0 or 1 where n is all samples.
+        values: (num_problems,) probability that the chosen answer is correct; 0 or 1 where n is all samples. NaN
+            for a problem that was not measured.
         estimator: "exact" if the value of every problem is exact, otherwise "monte-carlo"; "greedy" for Pass@1 of one
-            greedy sample per problem.
+            greedy sample per problem; "cross-validation" for the reranker.
         standard_error: of the mean of `values`, from drawing subsets only; 0.0 if exact.
+        offset: if some problems were not measured, how much more accurate the vote is on all than on the others.
     """
 
     name: str
     n: int
     k: int | None
     values: FloatArray
-    estimator: Literal["exact", "monte-carlo", "greedy"]
+    estimator: Literal["exact", "monte-carlo", "greedy", "cross-validation"]
     standard_error: float
+    offset: float = 0.0
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether some problems were not measured."""
+        return bool(np.isnan(self.values).any())
 
     @property
     def mean(self) -> float:
-        return float(self.values.mean())
+        return _fraction(float(np.nanmean(self.values)) + self.offset)
+
+
+def _fraction(value: float) -> float:
+    return min(max(value, 0.0), 1.0)
 
 
 def estimate(
@@ -322,13 +334,14 @@ def at_largest_n(estimates: Sequence[Estimate], n: int) -> list[Estimate]:
 
 def summarise(estimates: Sequence[Estimate], *, seed: int) -> list[Metric]:
     """The mean of each estimate with its interval. All intervals use the same resamples of problems."""
-    if not estimates:
-        return []
-    found = intervals(np.stack([e.values for e in estimates], axis=1), seed=seed)
-    return [
-        Metric(e.name, e.n, e.k, e.mean, i.low, i.high, e.estimator, e.standard_error, i.method)
-        for e, i in zip(estimates, found, strict=True)
-    ]
+    complete = [e.values for e in estimates if not e.is_partial]
+    shared = iter(intervals(np.stack(complete, axis=1), seed=seed) if complete else ())
+    metrics = []
+    for e in estimates:
+        found = interval(e.values[~np.isnan(e.values)], seed=seed) if e.is_partial else next(shared)
+        ends = _fraction(found.low + e.offset), _fraction(found.high + e.offset)
+        metrics.append(Metric(e.name, e.n, e.k, e.mean, *ends, e.estimator, e.standard_error, found.method))
+    return metrics
 
 
 def curves_over_n(estimates: Sequence[Estimate], *, seed: int) -> list[Curve]:
@@ -361,14 +374,20 @@ def max_clusters(problems: Sequence[GradedProblem]) -> int:
 
 
 def compare_strategies(estimates: Sequence[Estimate], *, seed: int) -> list[PairedComparison]:
-    """Compare the majority vote with Pass@1 and with the first sample, and every other strategy with the vote."""
+    """Compare the majority vote with Pass@1 and with the first sample, and all other ways to choose with the vote."""
     vote, first, one = (next(e for e in estimates if e.name == name) for name in (VOTE, "first", "pass"))
-    others = [e for e in estimates if e.name in STRATEGIES and e not in (vote, first)]
+    others = [e for e in estimates if e.name in (*STRATEGIES, RERANKER) and e not in (vote, first)]
     others.sort(key=lambda e: e.k is not None)
     pairs = [(vote, one), (vote, first), *((a, vote) for a in others)]
     num_main = sum(a.k is None for a, _ in pairs)
-    found = compare_all([(a.values, b.values) for a, b in pairs], num_main=num_main, seed=seed)
+    found = compare_all([measured_in_both(a.values, b.values) for a, b in pairs], num_main=num_main, seed=seed)
     return [
         PairedComparison(a=a.name, b=b.name, n=a.n, b_n=b.n, k=a.k, **asdict(comparison))
         for (a, b), comparison in zip(pairs, found, strict=True)
     ]
+
+
+def measured_in_both(a_P: FloatArray, b_P: FloatArray) -> tuple[FloatArray, FloatArray]:
+    """The values of the problems for which neither is NaN."""
+    is_known_P = ~np.isnan(a_P + b_P)
+    return a_P[is_known_P], b_P[is_known_P]

@@ -1,7 +1,7 @@
 """From the logits of a problem's answers to the probability that each is right.
 
 The answers compete in a softmax with one more row, "no answer is right". Its features know the number of samples, so
-one sample does not count as a unanimous vote. Calibration learns their weights, and a temperature, from held-out logits.
+one sample does not count as a unanimous vote. Calibration learns their weights and a temperature from held-out logits.
 
 Shapes: see `subsets.py`; F features.
 """

@@ -2,6 +2,7 @@
 
 Every number is the mean over several splits into folds. Shapes: see `subsets.py`; P problems, K splits.
 """
+# ruff: noqa: N802  # properties carry their shapes
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -128,7 +129,7 @@ class CrossValidation:
         wrong one. How often the vote is right is known exactly.
 
         Args:
-            n: a power of two, or the smallest number of samples of any problem.
+            n: one of `data.sizes` that every problem has.
             vote_P: the exact accuracy of the majority vote with n samples.
         """
         is_used_Q, (reranker_Q, votes_Q) = self.data.subsets.sizes_Q == n, self.outcomes
@@ -138,6 +139,14 @@ class CrossValidation:
         repaired_P = _ratio(problem_Q, change_Q.clip(min=0), 1 - votes_Q, len(vote_P))
         accuracy_P: FloatArray = (vote_P * (1 - lost_P) + (1 - vote_P) * repaired_P).clip(0, 1)
         return accuracy_P
+
+    def error(self, n: int) -> float:
+        """The standard error of the mean of `accuracy` that comes from drawing subsets."""
+        is_used_Q, (reranker_Q, votes_Q) = self.data.subsets.sizes_Q == n, self.outcomes
+        problem_Q, change_Q = self.data.subsets.problem_Q[is_used_Q], (reranker_Q - votes_Q)[is_used_Q]
+        num_subsets_Q = np.bincount(problem_Q)[problem_Q]
+        squares_Q = (change_Q - np.bincount(problem_Q, change_Q)[problem_Q] / num_subsets_Q) ** 2
+        return float((squares_Q / (num_subsets_Q * (num_subsets_Q - 1)).clip(min=1)).sum() ** 0.5 / len(self.problems))
 
     @cached_property
     def gain(self) -> Gain:
@@ -170,22 +179,27 @@ class CrossValidation:
             if answers.start < answers.stop:
                 table_AF, weights_F = self.data.answers_AF[answers], self._weights.mean(p)
                 chosen, first_A = int((table_AF @ weights_F).argmax()), subsets.sample_A[answers]
-                sentence = explain(samples, first_A, table_AF, dict(zip(self.data.names, weights_F, strict=True)), chosen)
+                sentence = explain(
+                    samples, first_A, table_AF, dict(zip(self.data.names, weights_F, strict=True)), chosen
+                )
                 found[problem.problem.id] = HeldOutChoice(int(samples.label_S[first_A[chosen]]), sentence)
         return found
 
 
-def cross_validate(problems: Sequence[GradedProblem], *, scores: Sequence[str] = (), seed: int = 0) -> CrossValidation:
+def cross_validate(
+    problems: Sequence[GradedProblem], *, scores: Sequence[str] = (), sizes: Sequence[int] = (), seed: int = 0
+) -> CrossValidation:
     """Cross-validate a reranker on graded problems.
 
     Args:
         scores: fields of the rows with further scores.
+        sizes: numbers of samples to measure at, beside the powers of two.
         seed: of the subsets and the folds.
 
     Raises:
         InputError: the samples cannot teach anything; the message says why.
     """
-    return CrossValidation(Dataset(learnable(problems), scores=scores, seed=seed), seed=seed)
+    return CrossValidation(Dataset(learnable(problems), scores=scores, sizes=sizes, seed=seed), seed=seed)
 
 
 def chance_right(subsets: Subsets, logits_KA: FloatArray, is_right_S: BoolArray) -> FloatArray:

@@ -2,6 +2,7 @@
 
 Shapes: see `subsets.py`; P problems, F features.
 """
+# ruff: noqa: N802  # properties carry their shapes
 
 import math
 from collections.abc import Sequence
@@ -66,14 +67,17 @@ class Dataset:
     Args:
         problems: from `learnable`.
         scores: fields of the rows with further scores.
+        sizes: of subsets, beside the powers of two and the number of samples that every problem has.
         seed: of the subsets.
 
     Attributes:
         levels: the names of the features: those that always count, then other columns, then the names of the models.
     """
 
-    def __init__(self, problems: Sequence[GradedProblem], *, scores: Sequence[str] = (), seed: int = 0) -> None:
-        self.problems, self._seed = problems, seed
+    def __init__(
+        self, problems: Sequence[GradedProblem], *, scores: Sequence[str] = (), sizes: Sequence[int] = (), seed: int = 0
+    ) -> None:
+        self.problems, self._sizes, self._seed = problems, sizes, seed
         self.solutions = [solutions_of(problem) for problem in problems]
         self.levels = _levels(self.solutions, scores)
         self.names = [name for level in self.levels for name in level]
@@ -83,7 +87,7 @@ class Dataset:
 
     @cached_property
     def subsets(self) -> Subsets:
-        """Each problem whole, and in random subsets of 1, 2, 4, ... samples and of as many as every problem has."""
+        """Each problem whole, and then in random subsets of each size."""
         stream, sizes_P = np.random.default_rng(self._seed), self.samples.sizes_P
         num_subsets = min(max(math.ceil(NUM_SUBSETS / len(sizes_P)), MIN_SUBSETS), MAX_SUBSETS)
         draws, sizes = [np.arange(sizes_P.sum())], [sizes_P]
@@ -99,7 +103,7 @@ class Dataset:
     def sizes(self) -> list[int]:
         """The numbers of samples in the subsets."""
         fewest, most = int(self.samples.sizes_P.min()), int(self.samples.sizes_P.max())
-        return sorted({fewest, *(2**i for i in range(most.bit_length()))})
+        return sorted({fewest, *self._sizes, *(2**i for i in range(most.bit_length()))})
 
     @cached_property
     def importance_Q(self) -> FloatArray:

@@ -79,6 +79,6 @@ def hyperparameters(part: Part, levels: Sequence[Sequence[str]], std_F: FloatArr
 
 @cache
 def shipped() -> dict[str, Any]:
-    """For each part: `std`, the standard deviation of each feature, and two sets of weights for each kind of problem."""
+    """For each part: `std`, the standard deviation of each feature, and two sets of weights for each prior."""
     found: dict[str, Any] = json.loads(files("quorum.reranking.learned").joinpath("priors.json").read_text())
     return found

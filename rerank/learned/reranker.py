@@ -1,13 +1,12 @@
 """A reranker: the weights of its features, and how it applies them to the solutions of one problem."""
 
 from collections.abc import Collection, Iterable, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
-from quorum.answers import cluster
 from quorum.errors import InputError
 from quorum.models.model_folder import RERANKER
 from quorum.programs.solutions import read_answer
@@ -16,9 +15,7 @@ from quorum.reranking.grading import GradedProblem
 from quorum.reranking.learned.columns import column_feature
 from quorum.reranking.learned.confidence import NONE_FEATURES, Evidence, answer_probs
 from quorum.reranking.learned.explanation import explain
-from quorum.reranking.learned.gain import Gain
 from quorum.reranking.learned.samples import Samples, Solutions
-from quorum.reranking.learned.scope import Scope
 from quorum.reranking.learned.solution_model import SolutionModel, to_vote_weights
 from quorum.reranking.learned.storage import StoredReranker, read_reranker, write_reranker
 from quorum.reranking.learned.subsets import Subsets
@@ -99,7 +96,9 @@ class Reranker(StoredReranker):
 
         A file of version 1 gives the probability of each solution's answer instead, given all the solutions.
         """
-        candidates = [Candidate(i, read_answer(text, problem=problem), generation=text) for i, text in enumerate(solutions)]
+        candidates = [
+            Candidate(i, read_answer(text, problem=problem), generation=text) for i, text in enumerate(solutions)
+        ]
         if self.scores_alone or not candidates:
             return self.score_candidates(problem, candidates) if candidates else []
         return [score or 0.0 for score in self.rank(candidate_set(problem, candidates)).scores or ()]
@@ -141,7 +140,9 @@ class Reranker(StoredReranker):
             ranking,
             scores=tuple(None if label is None else x for label, x in zip(candidates.labels, scores, strict=True)),
             caveat=caveat,
-            explanation=explain(samples, whole.sample_A, table_AF, weights, ranking.answers[0].label) if probs else None,
+            explanation=explain(samples, whole.sample_A, table_AF, weights, ranking.answers[0].label)
+            if probs
+            else None,
         )
 
     def shift_note(self, problems: Iterable[tuple[str, Sequence[Candidate]]]) -> str | None:
@@ -226,4 +227,6 @@ class RerankerSelector(Selector):
 
     def check_risk(self, max_risk: float, *, num_samples: int | None, models: Collection[str]) -> None:
         if reason := self.reranker.scope.outside_setup(num_samples, models):
-            raise InputError(f"--max-risk needs a calibrated confidence, and this reranker has none: {reason}. {RETRAIN}")
+            raise InputError(
+                f"--max-risk needs a calibrated confidence, and this reranker has none: {reason}. {RETRAIN}"
+            )

@@ -2,6 +2,7 @@
 
 Shapes: P problems, S samples of all problems, E entries of a list per sample.
 """
+# ruff: noqa: N802  # properties carry their shapes
 
 import math
 from collections.abc import Collection, Iterable, Sequence

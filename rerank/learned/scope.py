@@ -111,7 +111,9 @@ class Scope:
             return f"it was trained on samples of {shown(self.models[0])}{more}, not of {shown(others[0])}"
         if num_samples is not None and not self.min_samples <= num_samples <= self.max_samples:
             side = "more" if num_samples > self.max_samples else "fewer"
-            return f"it was trained on {self.min_samples} to {self.max_samples} samples per problem, and there are {side}"
+            return (
+                f"it was trained on {self.min_samples} to {self.max_samples} samples per problem, and there are {side}"
+            )
         return None
 
     def outside(self, solutions: Solutions, features: Collection[str]) -> str | None:

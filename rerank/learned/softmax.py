@@ -4,6 +4,7 @@ All parts of a reranker are such a model. The rows are the answers to a problem,
 
 Shapes: R rows, G groups, F features, P problems.
 """
+# ruff: noqa: N802  # properties carry their shapes
 
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -133,7 +134,9 @@ class Regression:
         probs_R, right_G = groups.probs(self._weights_F)
         hessian_FF = self._covariance(probs_R, importance_G)
         if groups.is_right_R.sum() > len(right_G):
-            hessian_FF -= self._covariance(probs_R * groups.is_right_R / np.repeat(right_G, groups.sizes_G), importance_G)
+            hessian_FF -= self._covariance(
+                probs_R * groups.is_right_R / np.repeat(right_G, groups.sizes_G), importance_G
+            )
         values_F, vectors_FF = np.linalg.eigh(hessian_FF)
         inverse_FF: FloatArray = vectors_FF / (values_F.clip(min=0) + self._l2) @ vectors_FF.T
         return inverse_FF

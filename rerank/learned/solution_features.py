@@ -233,7 +233,9 @@ TEXT_FEATURES: tuple[SolutionFeature, ...] = (
         lambda s: s.excerpt.repetition,
         high="[is|are] more repetitive",
     ),
-    Feature("code", "the text has a block of code", lambda s: "```" in s.text, high="[relies|rely] on code", is_flag=True),
+    Feature(
+        "code", "the text has a block of code", lambda s: "```" in s.text, high="[relies|rely] on code", is_flag=True
+    ),
     Feature(
         "approximates",
         "the text has an approximation or a number with three decimals",

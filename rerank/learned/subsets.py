@@ -3,6 +3,7 @@
 Shapes: S samples, Q subsets, D draws (the samples of all subsets, one after the other), A answers of all subsets,
 E entries of the draws' lists.
 """
+# ruff: noqa: N802  # properties carry their shapes
 
 from functools import cached_property
 

@@ -44,7 +44,9 @@ def train_validated(validation: CrossValidation) -> Reranker:
     factor, none_weights = calibration(validation, shipped()["calibration"])
     weights = _named([*data.names, *none_weights], np.append(factor * weights_F, list(none_weights.values())))
     alone = _named(data.solution_names, validation.solution_learner.fit()[1])
-    means = {name: _rounded(mean) for name, mean in zip(data.solution_names, data.means_F, strict=True) if name in alone}
+    means = {
+        name: _rounded(mean) for name, mean in zip(data.solution_names, data.means_F, strict=True) if name in alone
+    }
     scope = Scope.of(data.solutions, weights | alone)
     return Reranker(
         weights=weights,

@@ -9,15 +9,17 @@ import numpy as np
 from quorum.answers import Grade, grade
 from quorum.answers.policy import Policy
 from quorum.errors import InputError
-from quorum.reranking.estimators.intervals import agreeing_intervals, compare_all
-from quorum.reranking.naming import MetricName, aligned_table, counted, listed, p_value, percent, points, title
+from quorum.reranking.estimators.estimates import measured_in_both
+from quorum.reranking.estimators.intervals import AdjustedComparison, agreeing_intervals, compare_all
+from quorum.reranking.formatting import aligned_table, counted, p_value, percent, points
+from quorum.reranking.naming import RERANKER, MetricName, listed, title
 from quorum.reranking.report.runs import MetricKey, MetricValues, Run
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, VOTE
 from quorum.samples.parse import shown
 from quorum.types import FloatArray
 
-MOST_PRINTED = 10  # problems that only one run solves; the page and the JSON have all
-LONGEST_CELL = 40
+MAX_PRINTED = 10  # problems that only one run solves; the page and the JSON have all
+MAX_CELL = 40
 SURE = 0.9  # a run solves a problem if it is right on this share of all subsets of n samples
 VERDICTS = {"better": "better", "worse": "worse", "tied": "not significantly different"}
 
@@ -82,6 +84,7 @@ class RunComparison:
         a_files, b_files: path, size and SHA-256, if known.
         a_warnings, b_warnings: about the samples.
         warnings: about the comparison.
+        reranker_note: why the learned reranker is left out, or compared on some of the problems only.
     """
 
     a: str
@@ -99,6 +102,7 @@ class RunComparison:
     a_warnings: tuple[str, ...]
     b_warnings: tuple[str, ...]
     warnings: tuple[str, ...]
+    reranker_note: str | None = None
 
 
 def compare_runs(
@@ -131,6 +135,13 @@ def compare_runs(
     size = _common_size(a, b, ids, n)
     a_values, b_values = (r.values(ids, size, ks=ks, top_ns=top_ns, seed=seed) for r in (a, b))
     warnings = _without_greedy(a_values, b_values)
+    reranker_note = None
+    if strategies is None or RERANKER in strategies:
+        rerankers, reranker_note = _rerankers(a, b, ids, size, seed=seed)
+        for values, reranker in zip((a_values, b_values), rerankers, strict=False):
+            values[RERANKER, size, None] = reranker
+        if strategies is not None and not rerankers:
+            raise InputError(str(reranker_note))
     keys = [key for key in a_values if key in b_values and (strategies is None or key[0] in strategies)]
     if not keys:
         _check_scores(strategies or (), [(a.name, a_values), (b.name, b_values)])
@@ -143,7 +154,7 @@ def compare_runs(
     order = sorted(range(len(keys)), key=lambda i: named[i] not in listed(named))
     pairs = [(a_values[keys[i]].values, b_values[keys[i]].values) for i in order]
     compared = compare_all(pairs, num_main=len(listed(named)), seed=seed)
-    bounds = agreeing_intervals(np.stack([a_P - b_P for a_P, b_P in pairs], axis=1), compared, seed=seed)
+    bounds = _bounds([a_P - b_P for a_P, b_P in pairs], compared, seed=seed)
     found = dict(zip(order, zip(compared, bounds, strict=True), strict=True))
     choosing = [key for key in keys if key[0] in STRATEGIES]  # others, such as Pass@N, choose no answer to show
     flip_key = next((key for key in choosing if key[0] == VOTE), next(iter(choosing), None))
@@ -187,7 +198,37 @@ def compare_runs(
         a_warnings=a.warnings,
         b_warnings=b.warnings,
         warnings=warnings,
+        reranker_note=reranker_note,
     )
+
+
+def _rerankers(a: Run, b: Run, ids: Sequence[str], n: int, *, seed: int) -> tuple[list[MetricValues], str | None]:
+    """A reranker for each run on the problems that both measure, or none; and what to say about that."""
+    found = list[MetricValues]()
+    for run in (a, b):
+        values = run.reranker(ids, n, seed=seed)
+        if isinstance(values, str):
+            return [], values
+        found.append(values)
+    common = measured_in_both(found[0].values, found[1].values)
+    if len(common[0]) == len(ids):
+        return found, None
+    if not len(common[0]):
+        return [], "The learned reranker is left out: the runs measured it on different problems."
+    note = f"To save time, the learned reranker is compared on {len(common[0]):,} of the problems, picked at random."
+    return [MetricValues(values, known.estimator) for values, known in zip(common, found, strict=True)], note
+
+
+def _bounds(
+    differences: Sequence[FloatArray], compared: Sequence[AdjustedComparison], *, seed: int
+) -> list[tuple[float, float]]:
+    """The interval of each difference. Those over the same problems are computed together."""
+    found: dict[int, tuple[float, float]] = {}
+    for size in set(map(len, differences)):
+        places = [i for i, differences_P in enumerate(differences) if len(differences_P) == size]
+        differences_PC = np.stack([differences[i] for i in places], axis=1)
+        found |= zip(places, agreeing_intervals(differences_PC, [compared[i] for i in places], seed=seed), strict=True)
+    return [found[i] for i in range(len(differences))]
 
 
 def _flips(
@@ -252,7 +293,8 @@ def comparison_markdown(comparison: RunComparison) -> str:
         aligned_table(head, metric_rows(comparison), numeric=(1, 2, 3)),
         f"Compared on {counted(comparison.num_problems, 'problem')} with {counted(comparison.n, 'sample')} each. "
         "Differences are in percentage points, paired by problem. Intervals and p come from the same permutation test, "
-        f"adjusted for {counted(len(listed(comparison.metrics)), 'metric')} (Holm).",
+        f"adjusted for {counted(len(listed(comparison.metrics)), 'metric')} (Holm)."
+        + (f" {comparison.reranker_note}" if comparison.reranker_note else ""),
         *_flip_tables(comparison),
     ]
     return "\n\n".join(parts) + "\n"
@@ -264,10 +306,10 @@ def _flip_tables(comparison: RunComparison) -> list[str]:
     for side, what in (("a", "that A solves and B does not"), ("b", "that B solves and A does not")):
         flips = [flip for flip in comparison.flips if flip.solved_by == side]
         if flips:
-            more = f", the first {MOST_PRINTED}" if len(flips) > MOST_PRINTED else ""
+            more = f", the first {MAX_PRINTED}" if len(flips) > MAX_PRINTED else ""
             rows = [
                 [_cell(flip.id), *(_cell(answer) for answer in (flip.expected_answer, flip.a_answer, flip.b_answer))]
-                for flip in flips[:MOST_PRINTED]
+                for flip in flips[:MAX_PRINTED]
             ]
             parts.append(f"## {counted(len(flips), 'problem')} {what}{more}")
             parts.append(aligned_table(["problem", "expected", "A", "B"], rows, numeric=()))
@@ -277,7 +319,7 @@ def _flip_tables(comparison: RunComparison) -> list[str]:
 def _cell(text: str | None) -> str:
     """Generated text in a table of Markdown: one short line, with a similar character for the column separator."""
     line = "no answer" if text is None else " ".join(text.split()).replace("|", "\u2223")
-    return line if len(line) <= LONGEST_CELL else line[: LONGEST_CELL - 1] + "…"
+    return line if len(line) <= MAX_CELL else line[: MAX_CELL - 1] + "…"
 
 
 def conclusion(comparison: RunComparison) -> str:

@@ -7,7 +7,8 @@ from statistics import median
 from quorum.charts import BLUE, GREY, Axis, Line, histogram, line_chart, linear_axis, log_axis
 from quorum.metrics import thinned
 from quorum.reranking.estimators.estimates import Curve
-from quorum.reranking.naming import colour, counted, percent, stem, title
+from quorum.reranking.formatting import counted, percent
+from quorum.reranking.naming import RERANKER, colour, stem, title
 from quorum.reranking.report.report import Report
 from quorum.reranking.strategies import STRATEGIES
 
@@ -15,7 +16,7 @@ MIN_ANSWERED = 20  # problems; an error rate over fewer is mostly noise
 MAX_BARS = 20
 UPPER_BOUNDS = ("pass", "majk")
 WIDE = 800
-PLAIN_LABELS = {"maj1": "Majority vote", "w.rr": "Reranked (W.RR)", "pass": "Best possible"}  # of the first chart
+PLAIN_LABELS = {"maj1": "Majority vote", "w.rr": "Weighted vote", "rr.all": "Best-of-N", "pass": "Best possible"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +48,8 @@ def accuracy_by_samples(report: Report) -> list[Figure]:
         "Each point is the average over subsets of that many samples. The shaded area is the 95% confidence interval "
         "of majority vote. The dashed line is the share of problems with a correct sample, the upper bound."
     )
+    if report.reranker is not None:
+        caption += " The reranker is cross-validated, and sees only the samples of each subset."
     x = log_axis("samples per problem", [m.n for m in curves[0].points], template="{:g} samples")
     return [_line_figure("curves", lines, x, "accuracy", caption, what="Accuracy by number of samples", is_wide=True)]
 
@@ -164,7 +167,9 @@ def accuracy_by_difficulty(report: Report) -> list[Figure]:
             colour(metric.name),
         )
         for metric in report.metrics
-        if metric.name in STRATEGIES and _is_drawn(report, metric.name, metric.k)
+        if metric.name in (*STRATEGIES, RERANKER)
+        and _is_drawn(report, metric.name, metric.k)
+        and title(metric.name, metric.n, metric.k) in filled[0].accuracy
     ]
     ticks = {float(i): f"{bucket.name} ({bucket.num_problems:,})" for i, bucket in enumerate(filled)}
     x = Axis("difficulty (number of problems)", -0.5, len(filled) - 0.5, ticks)

@@ -1,77 +1,16 @@
 """The findings of a report in plain sentences: the gain from voting and reranking, and whether it is significant."""
 
 import re
-from dataclasses import replace
 
 from quorum.reranking.estimators.estimates import Metric, PairedComparison
-from quorum.reranking.estimators.intervals import ALPHA, wilson_interval
-from quorum.reranking.learned.reranker import Gain
-from quorum.reranking.naming import RERANKER, counted, interval, is_oracle, p_value, percent, points, stem
+from quorum.reranking.formatting import counted, interval, p_value, percent, points
+from quorum.reranking.naming import RERANKER, stem
 from quorum.reranking.report.report import Report
 from quorum.reranking.strategies import VOTE, WEIGHTED_VOTE
 from quorum.samples.parse import shown
 
 _PLAIN_PATH = re.compile(r"[\w/][\w./-]*")  # needs no quotes in a shell
-_MOST_FILES = 3  # in a command
-
-
-def with_reranker(report: Report, gain: Gain | None) -> Report:
-    """Add the row to a report. Its accuracy is the vote's plus the gain, which may come from a part of the problems."""
-    if gain is None or report.n == 1:
-        return report
-    vote = next(metric for metric in report.metrics if (metric.name, metric.n) == (VOTE, report.n))
-    value = min(max(vote.value + gain.points, 0.0), 1.0)
-    ends = wilson_interval(value * gain.num_problems, gain.num_problems)
-    row = Metric(RERANKER, report.n, None, value, *ends, estimator="cross-validation", interval="wilson")
-    compared = PairedComparison(
-        a=RERANKER,
-        b=VOTE,
-        n=report.n,
-        b_n=report.n,
-        k=None,
-        difference=gain.points,
-        low=gain.low,
-        high=gain.high,
-        p_value=gain.p_value,
-        p_adjusted=gain.p_value,
-        num_comparisons=1,
-        verdict="tied" if gain.p_value >= ALPHA else "better" if gain.points > 0 else "worse",
-        test="cross-validation",
-    )
-    strategies = [metric for metric in report.metrics if not is_oracle(metric.name, metric.n)]
-    oracles = [metric for metric in report.metrics if is_oracle(metric.name, metric.n)]
-    return replace(
-        report, metrics=(*strategies, row, *oracles), comparisons=(*report.comparisons, compared), reranker=gain
-    )
-
-
-def reranker_sentence(report: Report) -> list[str]:
-    """What training a reranker would gain, with its command."""
-    gain = report.reranker
-    if gain is None:
-        return []
-    ends = f"95% CI {points(gain.low)} to {points(gain.high)}"
-    if gain.p_value >= ALPHA or gain.points <= 0:
-        return [
-            f"A reranker trained on these samples would make no significant difference to the vote "
-            f"({points(gain.points)} points, {ends})."
-        ]
-    text = (
-        f"**A reranker trained on these samples chooses better than the vote**, by {percent(gain.points)} points "
-        f"({ends}, {p_value(gain.p_value)}), measured on problems that it did not learn from. It needs no model and "
-        f"learns in seconds: `quorum train reranker {_files(report)} -o reranker.json`"
-    )
-    if gain.without_models is not None:
-        text += f". Without knowing which model wrote each solution, it adds {points(gain.without_models)} points."
-    return [text]
-
-
-def _files(report: Report) -> str:
-    paths = [str(file["path"]) for file in report.source.get("files", [])]
-    is_plain = 0 < len(paths) <= _MOST_FILES and all(map(_PLAIN_PATH.fullmatch, paths))
-    return " ".join(paths) if is_plain else "SAMPLES"
-
-
+_MAX_FILES = 3  # in a command
 RERANKING = WEIGHTED_VOTE  # gets its own sentence
 CHANCE = 0.5  # the AUROC of scores that know nothing
 SHARED_DIFFICULTY = 0.1  # lead of the overall AUROC over the one within problems that deserves a warning
@@ -89,13 +28,19 @@ def findings(report: Report) -> list[str]:
     by_name = {(m.name, m.n): m for m in report.metrics}
     one, vote, oracle = by_name["pass", 1], by_name["maj1", report.n], by_name["pass", report.n]
     if report.n == 1:
-        return [f"One sample is right on {_accuracy(one)}.", *_scores(report), *_exclusions(report)]
+        return [f"One sample is right on {_accuracy(one)}.", *_reranker(report), *_scores(report), *_exclusions(report)]
     single = "the greedy sample" if one.estimator == "greedy" else "a single sample"
     sentences = [
-        _gain(f"Majority vote over {report.n} samples", vote, one, single, comparison_with(report, vote, "pass")),
+        _gain(
+            f"Majority vote (self-consistency) over {report.n} samples",
+            vote,
+            one,
+            single,
+            comparison_with(report, vote, "pass"),
+        ),
         *_first_sample(report, by_name["first", 1], vote),
         *_reranking(report, vote),
-        *reranker_sentence(report),
+        *_reranker(report),
         f"A perfect reranker would add {percent(oracle.value - vote.value)} points to majority vote: "
         f"{percent(oracle.value)}% of problems have at least one correct sample (Pass@{oracle.n}).",
         *_ties(report),
@@ -112,12 +57,14 @@ def conclusion(report: Report) -> str:
         return f"One sample is right on {percent(by_name['pass', 1].value)}% of problems"
     voted = comparison_with(report, by_name["maj1", report.n], "pass")
     text = f"Majority vote {_effect(voted)}"
-    if (RERANKING, report.n) not in by_name:
+    names = {RERANKING: "weighting by scores", RERANKER: "a learned reranker"}
+    found = [c for c in report.comparisons if c.a in names and c.b == VOTE]
+    if not found:
         return text
-    reranked = comparison_with(report, by_name[RERANKING, report.n], "maj1")
-    if voted and reranked and voted.verdict == reranked.verdict == "better":
-        return f"{text}, and reranking another {percent(reranked.difference)}"
-    return f"{text}; reranking {_effect(reranked)}"
+    best = max(found, key=lambda c: (c.verdict == "better", c.difference))
+    if voted and voted.verdict == best.verdict == "better":
+        return f"{text}, and {names[best.a]} another {percent(best.difference)}"
+    return f"{text}; {'reranking' if len(found) > 1 and best.verdict == 'tied' else names[best.a]} {_effect(best)}"
 
 
 def _effect(compared: PairedComparison | None) -> str:
@@ -178,7 +125,9 @@ def _reranking(report: Report, vote: Metric) -> list[str]:
         if compared is None or metric.name == RERANKER:
             continue
         if metric.name == RERANKING:
-            sentences.append(_gain(f"Reranking by score ({stem(RERANKING)})", metric, vote, "majority vote", compared))
+            sentences.append(
+                _gain(f"The vote weighted by scores ({stem(RERANKING)})", metric, vote, "majority vote", compared)
+            )
         else:
             others[compared.verdict].append(compared)
     for verdict, text in (
@@ -190,6 +139,33 @@ def _reranking(report: Report, vote: Metric) -> list[str]:
             names = ", ".join(stem(c.a, c.k) for c in others[verdict])
             sentences.append(f"{text}: {names} ({_range([c.difference for c in others[verdict]])} points).")
     return sentences
+
+
+def _reranker(report: Report) -> list[str]:
+    """What training a reranker would gain, with its command; or why that is not measured."""
+    compared = next((c for c in report.comparisons if c.a == RERANKER), None)
+    note = f" {report.reranker_note}" if report.reranker_note else ""
+    if compared is None or report.reranker is None:
+        return [note.strip()] if note else []
+    ends = f"95% CI {points(compared.low)} to {points(compared.high)}, {p_value(compared.p_adjusted)}"
+    if compared.verdict != "better":
+        effect = "make no significant difference to" if compared.verdict == "tied" else "do worse than"
+        difference = f"{points(compared.difference)} points, cross-validated, {ends}"
+        return [f"A reranker trained on these samples would {effect} the vote ({difference}).{note}"]
+    text = (
+        f"**A reranker trained on these samples chooses better than the vote**, by {percent(compared.difference)} "
+        f"points (cross-validated, {ends})."
+    )
+    command = f"quorum train reranker {_files(report)} -o reranker.json"
+    if report.reranker.without_models is not None:
+        text += f" Without knowing which model wrote each solution, it adds {points(report.reranker.without_models)}."
+    return [f"{text}{note} It needs no model and learns in seconds: `{command}`"]
+
+
+def _files(report: Report) -> str:
+    paths = [str(file["path"]) for file in report.source.get("files", [])]
+    is_plain = 0 < len(paths) <= _MAX_FILES and all(map(_PLAIN_PATH.fullmatch, paths))
+    return " ".join(paths) if is_plain else "SAMPLES"
 
 
 def _range(differences: list[float]) -> str:

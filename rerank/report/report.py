@@ -1,10 +1,8 @@
 """All numbers of a report. The JSON, Markdown and HTML files only format them."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, field
 from typing import Any
-
-import numpy as np
 
 from quorum.answers.policy import Policy
 from quorum.metrics import ScoreQuality
@@ -25,114 +23,20 @@ from quorum.reranking.estimators.estimates import (
     top_k_share,
     with_greedy,
 )
-from quorum.reranking.estimators.intervals import compare, verdict
 from quorum.reranking.grading import Graded, GradedProblem
-from quorum.reranking.learned.reranker import Gain
+from quorum.reranking.learned.gain import Gain
 from quorum.reranking.naming import title
-from quorum.reranking.report.sections import (
-    DifficultyBucket,
-    ModelAccuracy,
-    RiskCurve,
-    auroc_of_models,
-    caveats,
-    correct_share,
-    difficulty,
-    model_accuracies,
-    rescue_ratio,
-    risk_curves,
-    score_quality,
-)
+from quorum.reranking.report.caveats import caveats
+from quorum.reranking.report.difficulty import DifficultyBucket, correct_share, difficulty, rescue_ratio
+from quorum.reranking.report.joint_vote import JointVote, joint_vote
+from quorum.reranking.report.models import ModelAccuracy, auroc_of_models, model_accuracies
+from quorum.reranking.report.reranker import MeasuredReranker
+from quorum.reranking.report.risk import RiskCurve, risk_curves
+from quorum.reranking.report.scores import score_quality
 from quorum.reranking.stopping.replay import StoppingReport
-from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS, VOTE, WEIGHTED_VOTE
-from quorum.types import FloatArray
+from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS
 
-
-@dataclass(frozen=True, slots=True)
-class JointVote:
-    """The vote over samples of all models, beside one over as many samples of the best model.
-
-    Attributes:
-        n: samples per problem of both votes.
-        num_problems: problems with at least two samples of the best model, which are compared.
-        best: the most accurate model. Which one that is, and the weights, come from other problems than those that they
-            are used on.
-        best_accuracy, joint_accuracy: of the two votes.
-        weighted_accuracy: of the joint vote if a sample counts as much as its model's accuracy.
-        difference, low, high, p_value: joint minus best, paired by problem.
-        verdict: "better", "worse" or "tied", of the joint vote.
-    """
-
-    n: int
-    num_problems: int
-    best: str
-    best_accuracy: float
-    joint_accuracy: float
-    weighted_accuracy: float
-    difference: float
-    low: float
-    high: float
-    p_value: float
-    verdict: str
-
-
-def joint_vote(
-    problems: Sequence[GradedProblem], models: Sequence[ModelAccuracy], *, seed: int = 0
-) -> JointVote | None:
-    """Compare the votes at equal numbers of samples; None without several models, or with one sample of the best.
-
-    Args:
-        models: the result of `model_accuracies`.
-    """
-    if not models:
-        return None
-    halves = problems[::2], problems[1::2]
-    found = [(half, model_accuracies(other) or models) for half, other in (halves, halves[::-1])]
-    compared = [
-        (own, weighted(problem, {m.model: m.accuracy for m in known}))
-        for half, known in found
-        for problem in half
-        if len((own := _of_model(problem, known[0].model)).candidates) > 1
-    ]
-    if not compared:
-        return None
-    n = min(len(own.candidates) for own, _ in compared)
-    best_P = _accuracies([own for own, _ in compared], n, VOTE, seed=seed)
-    joint_P = _accuracies([whole for _, whole in compared], n, VOTE, seed=seed)
-    weighted_P = _accuracies([whole for _, whole in compared], n, WEIGHTED_VOTE, seed=seed)
-    difference = compare(joint_P, best_P, seed=seed)
-    return JointVote(
-        n=n,
-        num_problems=len(compared),
-        best=models[0].model,
-        best_accuracy=float(best_P.mean()),
-        joint_accuracy=float(joint_P.mean()),
-        weighted_accuracy=float(weighted_P.mean()),
-        difference=difference.difference,
-        low=difference.low,
-        high=difference.high,
-        p_value=difference.p_value,
-        verdict=verdict(difference, difference.p_value),
-    )
-
-
-def weighted(problem: GradedProblem, accuracies: Mapping[str, float]) -> GradedProblem:
-    """The problem with each model's accuracy as the score of its samples, so that `w.rr` weights their votes by it."""
-    scored = (replace(c, score=accuracies.get(str(c.model), 0.0)) for c in problem.candidates)
-    return replace(problem, candidates=tuple(scored))
-
-
-def _of_model(problem: GradedProblem, model: str) -> GradedProblem:
-    """The problem with only this model's samples."""
-    kept = [pair for pair in zip(problem.candidates, problem.labels, strict=True) if pair[0].model == model]
-    return replace(problem, candidates=tuple(c for c, _ in kept), labels=tuple(label for _, label in kept))
-
-
-def _accuracies(problems: Sequence[GradedProblem], n: int, strategy: str, *, seed: int) -> FloatArray:
-    """The expected accuracy on each problem with n samples, which are any n of its samples."""
-    found = estimate(problems, sample_sizes=[n], ks=(1,), top_ns=(1,), seed=seed)
-    return np.asarray(next(e.values for e in found if (e.name, e.n) == (strategy, n)))
-
-
+NO_RERANKER = MeasuredReranker()
 DEFAULT_EXTRACTION = {"last_number": True, "re_extract": False}  # the defaults of `grade_rows`
 
 
@@ -156,7 +60,8 @@ class Report:
         difficulty: accuracy on problems with similar shares of correct samples.
         models: the accuracy of each model, if there are several.
         auroc_of_models: see the function; None without several models.
-        reranker: what a reranker trained on these samples would gain; None if they are too few.
+        reranker: what a reranker trained on these samples would gain with all of them; None if it is left out.
+        reranker_note: why it is left out, or measured on some of the problems only.
         joint_vote: whether the models' samples are worth more together; None without several models.
         risk_coverage: [coverage, error rate] per strategy, by decreasing confidence.
         score_quality: ranking and calibration of the scores; None without scores.
@@ -191,6 +96,7 @@ class Report:
     stopping: StoppingReport | None = None
     joint_vote: JointVote | None = None
     reranker: Gain | None = None
+    reranker_note: str | None = None
 
     def as_dict(self) -> dict[str, Any]:
         """The report as plain JSON values."""
@@ -214,6 +120,7 @@ def build_report(
     source: Mapping[str, Any] | None = None,
     warnings: Sequence[str] = (),
     stopping: StoppingReport | None = None,
+    reranker: MeasuredReranker = NO_RERANKER,
 ) -> Report:
     """Compute every number of the report.
 
@@ -222,8 +129,9 @@ def build_report(
         policy, extraction: how the samples were graded and their answers extracted; only recorded.
         source: recorded as it is.
         warnings: from reading the files; warnings about the samples are added.
+        reranker: the result of `measure_reranker`.
     """
-    problems = graded.problems
+    problems, estimates = graded.problems, [*estimates, *reranker.estimates]
     n = max(e.n for e in estimates)
     last = at_largest_n(estimates, n)
     metrics = summarise(last, seed=seed)
@@ -243,7 +151,7 @@ def build_report(
         top_k_share=tuple(zip(shares, top_k_share(problems, shares).mean(axis=0).tolist(), strict=True)),
         correct_shares=tuple(correct_share(p) for p in problems),
         rescue_ratios=tuple(r for p in problems if (r := rescue_ratio(p)) is not None),
-        difficulty=difficulty(problems, {title(e.name, e.n, e.k): e.values.tolist() for e in last}),
+        difficulty=difficulty(problems, {title(e.name, e.n, e.k): e.values.tolist() for e in last if not e.is_partial}),
         models=models,
         auroc_of_models=auroc_of_models(problems, models),
         risk_coverage=risk_curves(problems, seed=seed),
@@ -261,6 +169,8 @@ def build_report(
         source=dict(source or {}),
         stopping=stopping,
         joint_vote=joint_vote(problems, models, seed=seed),
+        reranker=None if reranker.validation is None else reranker.validation.gain,
+        reranker_note=reranker.note,
     )
 
 

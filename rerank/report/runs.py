@@ -15,9 +15,10 @@ from quorum.errors import InputError, RowError
 from quorum.reranking.choice import select_cluster
 from quorum.reranking.estimators.estimates import estimate, with_greedy
 from quorum.reranking.grading import Graded, GradedProblem
-from quorum.reranking.naming import metric_names, title
+from quorum.reranking.naming import RERANKER, metric_names, title
+from quorum.reranking.report.caveats import caveats
 from quorum.reranking.report.folder import PER_PROBLEM, REPORT
-from quorum.reranking.report.sections import caveats
+from quorum.reranking.report.reranker import measure_reranker
 from quorum.reranking.strategies import STRATEGIES
 from quorum.samples.parse import first_fault, shown
 from quorum.samples.sources import MAX_RECORD_BYTES
@@ -67,7 +68,11 @@ class Run(ABC):
     def values(
         self, ids: Sequence[str], n: int, *, ks: Sequence[int], top_ns: Sequence[int], seed: int
     ) -> dict[MetricKey, MetricValues]:
-        """Every metric at n samples and at one sample, with values in the order of ids."""
+        """Every metric but the reranker at n samples and at one sample, with values in the order of ids."""
+
+    @abstractmethod
+    def reranker(self, ids: Sequence[str], n: int, *, seed: int) -> MetricValues | str:
+        """The values of a cross-validated reranker, NaN for problems that it leaves out; or why there are none."""
 
     @abstractmethod
     def answers(self, ids: Sequence[str], strategy: str, k: int | None, *, seed: int) -> list[str | None]:
@@ -94,6 +99,11 @@ class GradedRun(Run):
             for e in with_greedy(found, [self.greedy.get(i) for i in ids])
             if _is_wanted((e.name, e.n, e.k), n, ks, top_ns)
         }
+
+    def reranker(self, ids: Sequence[str], n: int, *, seed: int) -> MetricValues | str:
+        problems = [self.graded[i] for i in ids]
+        found = measure_reranker(problems, estimate(problems, sample_sizes=[n], ks=(), top_ns=(), seed=seed), seed=seed)
+        return next((MetricValues(e.values, e.estimator, e.standard_error) for e in found.estimates), str(found.note))
 
     def answers(self, ids: Sequence[str], strategy: str, k: int | None, *, seed: int) -> list[str | None]:
         size = {} if k is None else {"k": k, "top_n": k}  # a strategy uses only one of them
@@ -123,12 +133,20 @@ class ReportedRun(Run):
     ) -> dict[MetricKey, MetricValues]:
         found = {}
         for key in self.reported[ids[0]]:
-            if _is_wanted(key, n, ks, top_ns) and all(key in self.reported[i] for i in ids):
+            if key[0] != RERANKER and _is_wanted(key, n, ks, top_ns) and all(key in self.reported[i] for i in ids):
                 estimator, error = self.estimators.get(key, (None, None))
                 is_complete = len(ids) == len(self.problems)
                 values = np.array([self.reported[i][key] for i in ids])
                 found[key] = MetricValues(values, estimator, error if is_complete else None)
         return found
+
+    def reranker(self, ids: Sequence[str], n: int, *, seed: int) -> MetricValues | str:
+        key = RERANKER, n, None
+        values = np.array([self.reported[i].get(key, np.nan) for i in ids])
+        if np.isnan(values).all():
+            return f"The learned reranker is left out: the report {self.name} has none."
+        estimator, error = self.estimators.get(key, (None, None))
+        return MetricValues(values, estimator, error if len(ids) == len(self.problems) else None)
 
     def answers(self, ids: Sequence[str], strategy: str, k: int | None, *, seed: int) -> list[str | None]:
         return [self.selected[i].get(strategy) for i in ids]

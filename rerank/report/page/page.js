@@ -32,8 +32,8 @@
     ["both", "Both right", areVerdicts("right", "right")],
     ["neither", "Both wrong", areVerdicts("wrong", "wrong")],
   ];
-  // What summed scores choose, where there are scores.
-  const reranked = (p) => (data.has_scores ? p.chosen[data.strategies.indexOf("w.rr")] : null);
+  // What the learned reranker chooses, or else summed scores.
+  const reranked = (p) => (p.reranker ? p.reranker[0] : data.has_scores ? p.chosen[data.strategies.indexOf("w.rr")] : null);
   const changes = (p, from, to) => p.graded && reranked(p) !== null && isRight(p, vote(p)) === from && isRight(p, reranked(p)) === to;
   const FILTERS = [
     ["vote-wrong", "Vote wrong", (p) => p.graded && !isRight(p, vote(p))],

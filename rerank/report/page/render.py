@@ -6,24 +6,26 @@ from pathlib import Path
 from typing import Any
 
 from quorum.reranking.estimators.estimates import Metric
+from quorum.reranking.formatting import counted, interval, percent, points
 from quorum.reranking.grading import Graded
-from quorum.reranking.naming import counted, inline_html, interval, is_oracle, listed, percent, points, stem, title
+from quorum.reranking.learned.cross_validation import HeldOutChoice
+from quorum.reranking.markup import inline_html
+from quorum.reranking.naming import RERANKER, is_oracle, listed, stem, title
 from quorum.reranking.report import figures
 from quorum.reranking.report.figures import Figure
 from quorum.reranking.report.findings import RERANKING, comparison_with, conclusion, findings, headline
-from quorum.reranking.report.folder import against_vote, description, table_note
-from quorum.reranking.report.page.document import Section, listed_problems, notes, page_data, render_document, tile
+from quorum.reranking.report.markdown import against_vote, description, table_note
+from quorum.reranking.report.page.document import Section, notes, render_document, tile
+from quorum.reranking.report.page.problems import listed_problems, page_data
 from quorum.reranking.report.report import Report
 
 
-def render_page(
-    report: Report, graded: Graded, *, choices: Mapping[str, tuple[int, str | None]] | None = None
-) -> Iterator[str]:
+def render_page(report: Report, graded: Graded, *, choices: Mapping[str, HeldOutChoice] | None = None) -> Iterator[str]:
     """The parts of the page. The same report gives the same bytes.
 
     Args:
         graded: the problems to browse, with the solution texts that were kept.
-        choices: see `quorum.reranking.learned.training.Expected`.
+        choices: of the cross-validated reranker, by problem id.
     """
     settings = report.settings
     k, top_n = max(settings["ks"], default=1), max(settings["top_ns"], default=1)
@@ -86,9 +88,9 @@ def _numbers(report: Report) -> str:
         _accuracy("Greedy sample" if one.estimator == "greedy" else "One sample", one, ""),
         _accuracy(f"Majority vote of {report.n}", vote, _gain(report, vote, "pass")),
     ]
-    if (RERANKING, report.n) in by_name:
-        reranked = by_name[RERANKING, report.n]
-        tiles.append(_accuracy(f"Reranked by score ({stem(RERANKING)})", reranked, _gain(report, reranked, "maj1")))
+    for name, label in ((RERANKING, f"Weighted vote ({stem(RERANKING)})"), (RERANKER, "Learned reranker")):
+        if reranked := by_name.get((name, report.n)):
+            tiles.append(_accuracy(label, reranked, _gain(report, reranked, "maj1")))
     tiles.append(_accuracy("Best possible", oracle, "some sample is correct", kind="oracle"))
     return f'<dl class="numbers">{"".join(tiles)}</dl>'
 

@@ -17,7 +17,7 @@ from quorum.reranking.bulk import RerankSummary, check_scores
 from quorum.reranking.choice import is_correct
 from quorum.reranking.estimators.estimates import estimate
 from quorum.reranking.grading import GivenGrades, Graded, GradedProblem, grade_rows
-from quorum.reranking.report.sections import caveats
+from quorum.reranking.report.caveats import caveats
 from quorum.runs.pool import PENDING_PER_WORKER, Pool
 from quorum.samples.rows import Row
 from quorum.types import Candidate, Problem

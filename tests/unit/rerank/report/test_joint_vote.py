@@ -6,8 +6,8 @@ import pytest
 
 from quorum.reranking.grading import Graded, grade_rows
 from quorum.reranking.report.findings import findings
-from quorum.reranking.report.report import JointVote, joint_vote
-from quorum.reranking.report.sections import model_accuracies
+from quorum.reranking.report.joint_vote import JointVote, joint_vote
+from quorum.reranking.report.models import model_accuracies
 from quorum.samples.rows import Row
 from tests.unit.rerank.report.test_report import report_on
 

@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 
 from quorum.answers.policy import Policy
 from quorum.reranking.grading import Graded, grade_rows
-from quorum.reranking.report.page.document import page_data, to_script_json
+from quorum.reranking.report.page.document import to_script_json
 from quorum.reranking.report.page.formulas import (
     ALLOWED_ATTRIBUTES,
     ALLOWED_TAGS,
@@ -24,6 +24,7 @@ from quorum.reranking.report.page.formulas import (
     MathTree,
     to_mathml,
 )
+from quorum.reranking.report.page.problems import page_data
 from quorum.reranking.report.page.render import render_page
 from quorum.reranking.report.report import build_report, estimate_all
 from quorum.samples.rows import Row

@@ -12,21 +12,18 @@ import pytest
 
 from quorum.answers.policy import Policy
 from quorum.metrics import auroc_of, quality_intervals
+from quorum.reranking.formatting import interval, percent
 from quorum.reranking.grading import Graded, grade_rows
-from quorum.reranking.naming import interval, percent, title
+from quorum.reranking.naming import title
 from quorum.reranking.report import figures
+from quorum.reranking.report.difficulty import bucket_of, correct_share, rescue_ratio
 from quorum.reranking.report.findings import conclusion, findings
-from quorum.reranking.report.folder import table, to_json, to_markdown
+from quorum.reranking.report.folder import to_json
+from quorum.reranking.report.markdown import table, to_markdown
 from quorum.reranking.report.page.render import render_page
 from quorum.reranking.report.report import Report, build_report, estimate_all
-from quorum.reranking.report.sections import (
-    bucket_of,
-    correct_share,
-    rescue_ratio,
-    risk_coverage,
-    risk_curves,
-    score_quality,
-)
+from quorum.reranking.report.risk import risk_coverage, risk_curves
+from quorum.reranking.report.scores import score_quality
 from quorum.samples.rows import Row
 
 

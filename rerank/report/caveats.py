@@ -1,0 +1,116 @@
+"""What to know before trusting the numbers of a report."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from quorum.reranking.estimators.estimates import estimate
+from quorum.reranking.formatting import counted
+from quorum.reranking.grading import Graded
+from quorum.reranking.strategies import is_scored
+
+
+def caveats(graded: Graded, n: int) -> list[str]:
+    """The warnings that apply, a sentence or two each.
+
+    Args:
+        n: the largest number of samples that every problem has.
+    """
+    problems, warnings = graded.problems, []
+    num_mixed = sum(len({c.model for c in p.candidates if c.model is not None}) > 1 for p in problems)
+    if num_mixed:
+        warnings.append(
+            f"The samples come from several models, in {num_mixed:,} of {counted(len(problems), 'problem')}. Accuracy "
+            "with n samples therefore means n samples picked at random from these models, not n samples of one model."
+        )
+    if graded.num_unlabelled:
+        warnings.append(
+            f"Left out {counted(graded.num_unlabelled, 'problem')} with neither an expected answer nor a "
+            "`symbolic_correct` (--skip-unlabelled)."
+        )
+    counts = [len(p.candidates) for p in problems]
+    if min(counts) < max(counts):
+        warnings.append(
+            f"Problems have {min(counts)} to {max(counts)} samples. Accuracies use up to {n}, the number that every "
+            f"problem has.{_remedy(counts)} Difficulty, confidence, score quality and the answers selected for each "
+            "problem are based on all samples."
+        )
+    if graded.num_disagreements:
+        warnings.append(
+            f"{graded.num_disagreements:,} of {graded.num_claims:,} grades in the files differ from Quorum's. This "
+            "report uses Quorum's."
+        )
+    if graded.num_nan_scores and not any(is_scored(c) for p in problems for c in p.candidates):
+        warnings.append(
+            f"All {graded.num_nan_scores:,} scores are NaN, so reranking is not measured. Whatever computed them "
+            "failed."
+        )
+    if graded.has_scores and graded.num_missing_scores:
+        warnings.append(
+            f"{counted(graded.num_missing_scores, 'sample')} without a score ({graded.num_nan_scores:,} NaN). They "
+            "take part in majority votes but are never ranked by score."
+        )
+    return [*warnings, *_greedy_warnings(graded), *_given_grades(graded), *_judged(graded, n)]
+
+
+def _remedy(counts: Sequence[int]) -> str:
+    """The minimum number of samples with which a report uses most samples, if that leaves out any problem."""
+
+    def num_used(minimum: int) -> int:
+        return minimum * sum(count >= minimum for count in counts)
+
+    best = max(sorted(set(counts), reverse=True), key=num_used)
+    num_excluded = sum(count < best for count in counts)
+    if not num_excluded:
+        return ""
+    return f" Use `quorum report --min-samples {best}` to leave out {counted(num_excluded, 'problem')} with fewer."
+
+
+def _greedy_warnings(graded: Graded) -> list[str]:
+    if any(is_correct is not None for is_correct in graded.greedy):
+        return [
+            "Each problem has a greedy sample (temperature 0), which does not vote. Pass@1 is the accuracy of the "
+            "greedy samples, Mean@1 the average accuracy of the others."
+        ]
+    if graded.num_greedy_kept:
+        return [
+            f"Only {graded.num_greedy_kept:,} of {counted(len(graded.problems), 'problem')} have a greedy sample "
+            "(temperature 0), so greedy samples vote like the others, and Pass@1 is the average over all samples."
+        ]
+    return []
+
+
+def _given_grades(graded: Graded) -> list[str]:
+    """How problems without an expected answer were graded, if there are any."""
+    found = [problem.given_grades for problem in graded.problems if problem.given_grades is not None]
+    if not found:
+        return []
+    text = (
+        f"No expected answer for {len(found):,} of {counted(len(graded.problems), 'problem')}. These are graded by the "
+        "`symbolic_correct` of their rows."
+    )
+    if num_mixed := sum(given.num_mixed for given in found):
+        text += f" In {counted(num_mixed, 'cluster')} with contradictory grades, the majority of the grades decides."
+    if num_ungraded := sum(given.num_ungraded for given in found):
+        text += f" Counted as wrong: {counted(num_ungraded, 'cluster')} without a grade."
+    return [text]
+
+
+def _judged(graded: Graded, n: int) -> list[str]:
+    """How many grades come from a judge, and the accuracy without them."""
+    if graded.judged is None:
+        return []
+    judged, num_samples = graded.judged, sum(len(problem.candidates) for problem in graded.problems)
+    text = (
+        f"The judge {judged.judge} graded {judged.num_samples:,} of {counted(num_samples, 'sample')}, whose answers "
+        f"Quorum cannot compare with the expected one, and accepted {judged.num_accepted:,}."
+    )
+    if judged.num_accepted:
+        strict = [replace(problem, also_correct=frozenset()) for problem in graded.problems]
+        found = {(e.name, e.n): e.mean for e in estimate(strict, sample_sizes=sorted({1, n}), ks=(1,), top_ns=(1,))}
+        text += (
+            f" Without its verdicts, a single sample is right on {found['pass', 1]:.1%} of problems, and the majority "
+            f"vote over {n} on {found['maj1', n]:.1%}."
+        )
+    if judged.num_unclear:
+        text += f" Its reply on {counted(judged.num_unclear, 'answer')} was neither yes nor no; these count as wrong."
+    return [text]

@@ -1,0 +1,74 @@
+"""A report as text: what `quorum report` prints."""
+
+from quorum.reranking.estimators.estimates import Metric
+from quorum.reranking.formatting import aligned_table, counted, interval, p_value, percent, points
+from quorum.reranking.learned.folds import NUM_SPLITS
+from quorum.reranking.naming import is_oracle, listed, meaning, title
+from quorum.reranking.report.findings import comparison_with, findings, headline
+from quorum.reranking.report.report import Report
+from quorum.reranking.report.stopping_table import stopping_markdown
+
+
+def to_markdown(report: Report) -> str:
+    """Findings, warnings and the table of metrics."""
+    parts = [
+        "# " + headline(report),
+        "\n".join(f"- {sentence}" for sentence in findings(report)),
+        "\n".join(f"> **Note.** {warning}\n" for warning in report.warnings).rstrip(),
+        table(report),
+        table_note(report),
+        "" if report.stopping is None else stopping_markdown(report.stopping),
+    ]
+    return "\n\n".join(part for part in parts if part) + "\n"
+
+
+def table(report: Report) -> str:
+    """The metrics at the largest number of samples."""
+    rows = [
+        [
+            title(metric.name, metric.n, metric.k),
+            f"{percent(metric.value)}%",
+            interval(metric.low, metric.high),
+            against_vote(report, metric),
+            description(metric),
+        ]
+        for metric in listed(report.metrics)
+    ]
+    return aligned_table(["metric", "accuracy", "95% CI", "vs. majority vote", "method"], rows, numeric=(1,))
+
+
+def description(metric: Metric) -> str:
+    """The metric in a few words."""
+    if (metric.name, metric.n) == ("pass", 1):
+        return "greedy sample" if metric.estimator == "greedy" else "one sample, on average"
+    return meaning(metric.name, metric.n, metric.k)
+
+
+def against_vote(report: Report, metric: Metric) -> str:
+    """`+6.4 (p = 0.004)` or `+0.4 (not significant)`; empty for metrics that are not compared with the vote."""
+    if is_oracle(metric.name, metric.n):
+        return "upper bound"
+    compared = comparison_with(report, metric, "maj1")
+    if compared is None:
+        return ""
+    p = "not significant" if compared.verdict == "tied" else p_value(compared.p_adjusted)
+    return f"{points(compared.difference)} ({p})"
+
+
+def table_note(report: Report) -> str:
+    """How the numbers of the table were computed."""
+    drawn = [metric for metric in report.metrics if metric.estimator == "monte-carlo"]
+    text = "`@n` is the average over all subsets of n samples."
+    if drawn:
+        names = ", ".join(title(metric.name, metric.n, metric.k) for metric in drawn)
+        error = 100 * max(metric.standard_error for metric in drawn)
+        text += f" Estimated by Monte Carlo (standard error at most {error:.2f} points): {names}."
+    if report.reranker is not None:
+        text += f" The reranker is measured on held-out problems, averaged over {NUM_SPLITS} random splits into folds."
+    main, *more = sorted({c.num_comparisons for c in report.comparisons})
+    with_parameter = f", or {more[-1]} for strategies with K or N" if more else ""
+    return (
+        f"{text} Differences are in percentage points, paired by problem, with p-values adjusted for "
+        f"{counted(main, 'comparison')}{with_parameter} (Holm); p < 0.05 is significant. Picking the best row "
+        "afterwards overstates its accuracy, so measure it again on other problems."
+    )
