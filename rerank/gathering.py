@@ -10,9 +10,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
-from quorum.answers import Grade, grade
+from quorum.answers import Grade, Reading, grade, settle
 from quorum.errors import InputError
 from quorum.reranking.excerpts import Excerpt, Excerpts
+from quorum.reranking.extraction import reasoning_of
 from quorum.reranking.kept_texts import KeptTexts
 from quorum.samples import ReadCounts, ReadOptions
 from quorum.samples.importers.base import text_id
@@ -155,6 +156,7 @@ class ProblemRows:
         unanswered: names for the texts of graded rows without an answer; equal texts have the same name.
         texts_answer: these names are the answers; see `let_texts_answer`.
         nan_scores: samples whose score is not a number.
+        readings: what each row answers, and whether it was cut off.
         num_chars: the length of each solution with its reasoning.
         excerpts: for a reranker; see `Excerpts`.
         greedy: the greedy sample, if it does not vote; see `separate_greedy`.
@@ -169,6 +171,7 @@ class ProblemRows:
     unanswered: dict[int, str] = field(default_factory=dict)
     texts_answer: bool = False
     nan_scores: set[int] = field(default_factory=set)
+    readings: dict[int, Reading] = field(default_factory=dict)
     num_chars: dict[int, int] = field(default_factory=dict)
     excerpts: dict[int, Excerpt] = field(default_factory=dict)
     greedy: int | None = None
@@ -190,6 +193,17 @@ class ProblemRows:
         """The only sample with temperature 0, if there are others."""
         zeros = [sample for sample, temperature in self.temperatures.items() if temperature == 0]
         return zeros[0] if len(zeros) == 1 and len(self.candidates) > 1 else None
+
+
+def settle_readings(problem: ProblemRows) -> None:
+    """Decide from all samples of a problem which were cut off, and take back the answers that were guessed for them."""
+    if any(reading.is_cut_off or reading.doubt for reading in problem.readings.values()):
+        problem.readings = dict(zip(problem.readings, settle(list(problem.readings.values())), strict=True))
+        for sample, reading in problem.readings.items():
+            answer = reading.answer if reading.answer and reading.answer.strip() else None
+            problem.candidates[sample] = replace(
+                problem.candidates[sample], answer=answer, is_cut_off=reading.is_cut_off
+            )
 
 
 def let_texts_answer(problem: ProblemRows) -> None:
@@ -237,8 +251,8 @@ class RowsByProblem:
             self._problems[problem_id].excerpts = excerpts
         return list(self._problems.values())
 
-    def add(self, row: Row, answer: str | None) -> None:
-        """Add a row with its answer.
+    def add(self, row: Row, reading: Reading) -> None:
+        """Add a row with what it answers.
 
         Raises:
             InputError: it contradicts another row of its problem, or has the same key.
@@ -252,7 +266,8 @@ class RowsByProblem:
                 f"sample {row.sample} of problem {shown(row.id)} appears twice. Number the samples of a problem "
                 "0, 1, 2, ... across its files."
             )
-        self._add_solution(problem, row, answer)
+        self._add_solution(problem, row, reading.answer)
+        problem.readings[row.sample] = reading
         if row.temperature is not None:
             problem.temperatures[row.sample] = row.temperature
         if row.symbolic_correct is not None:
@@ -263,8 +278,7 @@ class RowsByProblem:
             problem.nan_scores.add(row.sample)
 
     def _add_solution(self, problem: ProblemRows, row: Row, answer: str | None) -> None:
-        reasoning = (row.model_extra or {}).get("reasoning")
-        reasoning = reasoning if isinstance(reasoning, str) else ""
+        reasoning = reasoning_of(row)
         if self._texts is None:
             candidate = as_candidate(row, answer, row.generation)
             candidate = replace(candidate, reasoning=reasoning) if reasoning else candidate

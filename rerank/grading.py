@@ -1,18 +1,17 @@
 """Turn rows into graded problems: extract answers, cluster them, and find the correct cluster."""
 
 import re
-from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
-from typing import NamedTuple
 
 from quorum.answers import Grouping, as_asked, group
 from quorum.answers.policy import Policy
 from quorum.errors import InputError
-from quorum.programs.solutions import read_answer, with_language
+from quorum.programs.solutions import with_language
 from quorum.reranking.excerpts import Excerpt
-from quorum.reranking.gathering import ProblemRows, RowsByProblem, let_texts_answer, separate_greedy
+from quorum.reranking.extraction import ALONE_S, with_readings
+from quorum.reranking.gathering import ProblemRows, RowsByProblem, let_texts_answer, separate_greedy, settle_readings
 from quorum.reranking.judge import Judge, JudgedAnswers, judge_answers
 from quorum.reranking.repeats import join_repeats
 from quorum.reranking.strategies import Cluster, build_clusters, is_scored
@@ -23,27 +22,6 @@ from quorum.samples.rows import Row
 from quorum.types import Candidate, Problem
 
 PAGE_BYTES = 32 * 2**20  # solution texts kept for the report's page
-ALONE_S = 0.25  # shorter jobs finish before worker processes would have started
-ROWS_PER_TASK = 1024
-CHARS_PER_TASK = 2_000_000
-
-
-class Unread(NamedTuple):
-    """A solution whose answer is not known yet: a text, or an arithmetic program to run.
-
-    Attributes:
-        is_cut_off: it ended at the token limit. Its last number is then just where it stopped, not its answer.
-    """
-
-    text: str
-    is_program: bool = False
-    expected: str | None = None
-    is_cut_off: bool = False
-
-
-def extract_answers(solutions: Sequence[Unread | None], *, last_number: bool) -> list[str | None]:
-    """The answer of each solution; None for no solution or no answer."""
-    return [None if solution is None else _answer(solution, last_number=last_number) for solution in solutions]
 
 
 def group_answers(problem: tuple[str, tuple[str | None, ...], str | None], *, policy: Policy) -> Grouping:
@@ -51,15 +29,6 @@ def group_answers(problem: tuple[str, tuple[str | None, ...], str | None], *, po
     text, answers, expected = problem
     *read, wanted = (None if a is None else as_asked(a, text, expected=expected) for a in (*answers, expected))
     return group(read, expected=wanted, policy=policy)
-
-
-def _answer(solution: Unread, *, last_number: bool) -> str | None:
-    return read_answer(
-        solution.text,
-        "programs" if solution.is_program else "words",
-        expected=solution.expected,
-        last_number=last_number and not solution.is_cut_off,
-    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,6 +65,9 @@ class GradedProblem:
         num_chars: the length of each candidate with its reasoning, whatever is kept of its text.
         excerpts: by sample index, what a reranker reads; empty if they did not fit. None if none were asked for, so
             that it reads the candidates.
+        num_unfinished: candidates whose only answer is marked in reasoning that never ends.
+        other_convention: the problem as it is graded with the other value of `Policy.unfinished_reasoning`; None if
+            that changes nothing.
     """
 
     problem: Problem
@@ -109,6 +81,8 @@ class GradedProblem:
     grades: tuple[bool | None, ...] = ()
     num_chars: tuple[int, ...] = field(default=(), compare=False)
     excerpts: Mapping[int, Excerpt] | None = field(default=None, compare=False)
+    num_unfinished: int = 0
+    other_convention: "GradedProblem | None" = field(default=None, compare=False)
 
     @property
     def is_read(self) -> bool:
@@ -243,12 +217,14 @@ def grade_rows(
             that has not been run.
     """
     collected = RowsByProblem(page_bytes, excerpt_chars)
-    extract = partial(extract_answers, last_number=last_number)
     if limit is not None:
         rows = first_problems(rows, limit, problem_id=lambda row: row.id)
     with Pool(workers or num_workers()) as pool:
-        for row, answer in _with_answers(map(with_language, rows), extract, pool=pool, re_extract=re_extract):
-            collected.add(row, answer)
+        rows = map(with_language, rows)
+        for row, reading in with_readings(
+            rows, pool=pool, policy=policy, last_number=last_number, re_extract=re_extract
+        ):
+            collected.add(row, reading)
         problems = sorted(collected.finish(), key=lambda problem: (natural_order(problem.id), problem.id))
         problems, notes = join_repeats(problems)
         num_problems = len(problems)
@@ -256,6 +232,7 @@ def grade_rows(
         if skip_unlabelled:
             problems = [problem for problem in problems if problem.can_be_graded]
         for problem in problems:
+            settle_readings(problem)
             let_texts_answer(problem)
         num_greedy_kept = separate_greedy(problems)
         answers = ((problem.text, problem.answers, problem.expected) for problem in problems)
@@ -265,7 +242,9 @@ def grade_rows(
         _grade(*found, has_excerpts=excerpt_chars > 0) for found in zip(problems, groupings, verdicts, strict=True)
     ]
     return Graded(
-        problems=tuple(graded for graded, _, _ in results),
+        problems=tuple(
+            _with_other_convention(graded, rows, policy) for (graded, _, _), rows in zip(results, problems, strict=True)
+        ),
         greedy=tuple(greedy for _, greedy, _ in results),
         num_rows=collected.num_rows,
         num_greedy_kept=num_greedy_kept,
@@ -275,58 +254,6 @@ def grade_rows(
         num_dropped_texts=collected.num_dropped_texts,
         judged=judged,
         notes=tuple(notes),
-    )
-
-
-def _with_answers(
-    rows: Iterable[Row], extract: Callable[[list[Unread | None]], list[str | None]], *, pool: Pool, re_extract: bool
-) -> Iterator[tuple[Row, str | None]]:
-    """Pair each row with its predicted answer, or with the answer extracted from its text."""
-    waiting: deque[list[Row]] = deque()
-
-    def solutions() -> Iterator[list[Unread | None]]:
-        for chunk in _chunks(rows):
-            waiting.append(chunk)
-            yield [_solution(row) if re_extract or not row.is_extracted else None for row in chunk]
-
-    for answers in pool.map(extract, solutions(), alone_s=ALONE_S):
-        for row, answer in zip(waiting.popleft(), answers, strict=True):
-            yield row, answer if re_extract or not row.is_extracted else row.predicted_answer
-
-
-def _chunks(rows: Iterable[Row]) -> Iterator[list[Row]]:
-    """Lists of rows that take little memory, however long their texts are."""
-    chunk, num_chars = list[Row](), 0
-    for row in rows:
-        chunk.append(row)
-        reasoning = (row.model_extra or {}).get("reasoning")
-        num_chars += len(row.generation) + (len(reasoning) if isinstance(reasoning, str) else 0)
-        if len(chunk) == ROWS_PER_TASK or num_chars > CHARS_PER_TASK:
-            yield chunk
-            chunk, num_chars = [], 0
-    if chunk:
-        yield chunk
-
-
-def _solution(row: Row) -> Unread:
-    """The text to extract from, or the program to run.
-
-    Arithmetic programs run in the restricted interpreter, which is always safe. Other Python code only runs on request.
-    """
-    language = (row.model_extra or {}).get("language")
-    if language == "python":
-        remedy = (
-            "Leave out --re-extract."
-            if row.is_extracted
-            else "Run its unit tests first: quorum grade FILE --tests PROBLEMS -o graded.jsonl. If it only computes "
-            'a variable `answer`, use `language`: "arithmetic" instead.'
-        )
-        raise InputError(
-            f'sample {row.sample} of problem {shown(row.id)} is Python code (`language`: "python"), which has no '
-            f"answer in its text. {remedy}"
-        )
-    return Unread(
-        row.generation, language == "arithmetic", row.expected_answer, is_cut_off=row.finish_reason == "length"
     )
 
 
@@ -383,6 +310,22 @@ def _grade(
         given_grade = grades[-1] if grades else None
         greedy = is_correct[problem.greedy] if given_grade is None else given_grade
     return graded, greedy, 0 if problem.expected is None else num_disagreements
+
+
+def _with_other_convention(graded: GradedProblem, rows: ProblemRows, policy: Policy) -> GradedProblem:
+    """The problem with its grades if answers in unfinished reasoning were treated in the other way."""
+    unfinished = {c.sample: answer for c in graded.candidates if (answer := rows.readings[c.sample].unfinished_answer)}
+    if not unfinished or rows.expected is None:
+        return graded
+    are_read = policy.unfinished_reasoning == "read"
+    candidates = tuple(
+        replace(c, answer=None if are_read else unfinished[c.sample]) if c.sample in unfinished else c
+        for c in graded.candidates
+    )
+    grouping = group_answers((rows.text, tuple(c.answer for c in candidates), rows.expected), policy=policy)
+    correct = grouping.correct if grouping.correct in grouping.labels else None
+    other = GradedProblem(graded.problem, candidates, grouping.labels, correct)
+    return replace(graded, num_unfinished=len(unfinished), other_convention=other)
 
 
 def _correct_by_given_grades(

@@ -8,11 +8,12 @@ from pathlib import Path
 from typing import Any
 
 from quorum.answers import Grade, as_asked, extract_answer, grade, is_settled
-from quorum.answers.extract import without_thinking
 from quorum.answers.policy import Policy
+from quorum.answers.thinking import without_thinking
 from quorum.errors import InputError
 from quorum.programs.solutions import with_language
-from quorum.reranking.grading import ALONE_S, grade_rows
+from quorum.reranking.extraction import ALONE_S
+from quorum.reranking.grading import grade_rows
 from quorum.reranking.judge import Judge
 from quorum.runs.pool import Pool, num_workers
 from quorum.samples.by_problem import map_problems
@@ -88,20 +89,22 @@ def _graded(
         judge=judge,
     )
     found = {
-        (problem.problem.id, candidate.sample): (problem, candidate.answer, label)
+        (problem.problem.id, candidate.sample): (problem, candidate, label)
         for problem in graded.problems
         for candidate, label in zip(problem.candidates, problem.labels, strict=True)
     }
     for index, row in enumerate(rows):
-        problem, answer, label = found[row.key]
-        expected = problem.problem.expected_answer
+        problem, candidate, label = found[row.key]
+        answer, expected = candidate.answer, problem.problem.expected_answer
         fields: dict[str, Any] = {"predicted_answer": answer, "cluster": label, "why": ""}
         if expected is not None:
             is_correct = problem.is_correct(label)
             is_read = answer is not None and (re_extract or not row.is_extracted)
             asked = None if answer is None else as_asked(answer, problem.problem.text, expected=expected)
             wanted = as_asked(expected, problem.problem.text, expected=expected)
-            why = _why(row, asked, wanted, policy, is_correct=is_correct, is_read=is_read)
+            why = _why(
+                row, asked, wanted, policy, is_correct=is_correct, is_read=is_read, is_cut_off=candidate.is_cut_off
+            )
             if (
                 judge is not None
                 and asked is not None
@@ -114,24 +117,26 @@ def _graded(
         yield index, [row.model_copy(update=fields)]
 
 
-def _why(row: Row, answer: str | None, expected: str, policy: Policy, *, is_correct: bool, is_read: bool) -> str:
+def _why(
+    row: Row, answer: str | None, expected: str, policy: Policy, *, is_correct: bool, is_read: bool, is_cut_off: bool
+) -> str:
     """What decided a grade; empty if that is obvious.
 
     Args:
         is_read: whether the answer was read from the solution, and not given with it.
     """
-    reasons = [_why_missing(row) if answer is None else _why_equal(answer, expected, policy)]
-    if is_read and not is_correct and extract_answer(row.generation, last_number=False) is None:
+    reasons = [_why_missing(row, is_cut_off=is_cut_off) if answer is None else _why_equal(answer, expected, policy)]
+    if is_read and not is_correct and not is_cut_off and extract_answer(row.generation, last_number=False) is None:
         reasons.append("the solution marks no answer, so the value in its conclusion counts")
     if row.symbolic_correct is not None and row.symbolic_correct != is_correct:
         reasons.append(f"the file says {'correct' if row.symbolic_correct else 'wrong'}")
     return "; ".join(reason for reason in reasons if reason)
 
 
-def _why_missing(row: Row) -> str:
+def _why_missing(row: Row, *, is_cut_off: bool) -> str:
     if row.generation.strip() and not without_thinking(row.generation).strip():
         return "no answer: the reasoning never ends"
-    return "no answer: the solution was cut off" if row.finish_reason == "length" else "no answer found"
+    return "no answer: the solution was cut off" if is_cut_off else "no answer found"
 
 
 @lru_cache(maxsize=16_384)

@@ -1,6 +1,6 @@
 """Learn the priors of rerankers from public solutions: rerank/learned/priors.json.
 
-    QUORUM_TEST_DATA=FOLDER ZERO_EVAL=FOLDER python -m quorum.lab.studies.priors
+    python -m quorum.lab.studies.priors
 
 Only solutions under Apache-2.0 or MIT teach them. `sample_sets.py` and `zero_eval.py` say where these come from.
 """

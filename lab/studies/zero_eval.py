@@ -1,25 +1,20 @@
 r"""Solutions of many models to 721 problems of MATH's level 5 test set.
 
-They are from ZeroEval (Apache-2.0), which keeps one greedy solution by each model:
-
-    git clone https://github.com/WildEval/ZeroEval
-    export ZERO_EVAL=$PWD/ZeroEval
+They are from ZeroEval (Apache-2.0), which keeps one greedy solution by each model.
 
 The models were asked for JSON with `reasoning` and `answer`, which becomes a text that ends in `\boxed{ANSWER}`. All
 expected answers are whole numbers. Other answers do not vote, or a reranker would learn to prefer whole numbers.
 """
 
 import json
-import os
 import re
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache
 from itertools import chain
-from pathlib import Path
 
-from quorum.errors import InputError
+from quorum.lab.studies.public_data.repositories import files_of
 from quorum.reranking.grading import GradedProblem, grade_rows
 from quorum.reranking.learned.reading import answer_value
 from quorum.samples.rows import Row
@@ -67,11 +62,9 @@ def _graded() -> tuple[GradedProblem, ...]:
 
 
 def _rows(models: Iterable[str]) -> Iterator[Row]:
-    folder = os.environ.get("ZERO_EVAL")
-    if not folder:
-        raise InputError("set ZERO_EVAL to a clone of https://github.com/WildEval/ZeroEval.")
+    paths = {path.stem: path for path in files_of("WildEval/ZeroEval", "result_dirs/math-l5/*.json")}
     for sample, model in enumerate(models):
-        for found in json.loads((Path(folder) / "result_dirs" / "math-l5" / f"{model}.json").read_text()):
+        for found in json.loads(paths[model].read_text()):
             yield Row(
                 id=f"math-l5-{found['id']}",
                 sample=sample,

@@ -56,12 +56,18 @@ def explain(
 
 
 def _joined(reasons: list[tuple[float, str]]) -> str:
-    """The strongest reason, and a second one if it matters and is about something else."""
-    if not reasons:
-        return ""
-    (strongest, first), *others = reasons
-    seconds = [text for logit, text in others if logit > MIN_SHARE * strongest and text[-12:] != first[-12:]]
-    return f"{first}, and {seconds[0]}" if seconds else first
+    """The strongest reason, and a second one if it matters. Those about wrong calculations count as one."""
+    slips = [reason for reason in reasons if "wrong calculation" in reason[1]]
+    merged = [reason for reason in reasons if reason not in slips]
+    if slips:
+        merged.append((sum(logit for logit, _ in slips), min((text for _, text in slips), key=_is_about_others)))
+    merged.sort(reverse=True)
+    texts = [text for logit, text in merged[:2] if logit > MIN_SHARE * merged[0][0]]
+    return ", and ".join(sorted(texts, key=_is_about_others))
+
+
+def _is_about_others(reason: str) -> bool:
+    return reason.startswith("other")
 
 
 def _reason(samples: Samples, members: IntArray, name: str, *, is_high: bool) -> str | None:

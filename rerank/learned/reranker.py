@@ -7,11 +7,11 @@ from typing import Any
 
 import numpy as np
 
+from quorum.answers import settle
 from quorum.errors import InputError
 from quorum.models.model_folder import RERANKER
-from quorum.programs.solutions import read_answer
+from quorum.programs.solutions import read_solution
 from quorum.reranking.excerpts import excerpt_of
-from quorum.reranking.grading import GradedProblem
 from quorum.reranking.learned.columns import column_feature
 from quorum.reranking.learned.confidence import NONE_FEATURES, Evidence, answer_probs
 from quorum.reranking.learned.explanation import explain
@@ -21,7 +21,7 @@ from quorum.reranking.learned.storage import StoredReranker, read_reranker, writ
 from quorum.reranking.learned.subsets import Subsets
 from quorum.reranking.learned.vote_features import answer_table
 from quorum.reranking.selector import CandidateSet, Needs, Ranking, Selector, candidate_set, rank_by_confidence
-from quorum.types import Candidate, FloatArray
+from quorum.types import Candidate
 
 DECIMALS = 9  # of probabilities, so that equal answers stay tied
 MAX_WHOLE_OF_VERSION_1 = 16_000  # characters; such files learned from whole texts, without the reasoning
@@ -96,11 +96,13 @@ class Reranker(StoredReranker):
 
         A file of version 1 gives the probability of each solution's answer instead, given all the solutions.
         """
-        candidates = [
-            Candidate(i, read_answer(text, problem=problem), generation=text) for i, text in enumerate(solutions)
-        ]
-        if self.scores_alone or not candidates:
-            return self.score_candidates(problem, candidates) if candidates else []
+        readings = [read_solution(text, problem=problem) for text in solutions]
+        answers = [reading.answer for reading in (readings if self.scores_alone else settle(readings))]
+        candidates = [Candidate(i, answer, generation=solutions[i]) for i, answer in enumerate(answers)]
+        if self.scores_alone:
+            return self.score_candidates(problem, candidates)
+        if not candidates:
+            return []
         return [score or 0.0 for score in self.rank(candidate_set(problem, candidates)).scores or ()]
 
     def score_candidates(self, problem: str, candidates: Sequence[Candidate]) -> list[float | None]:
@@ -165,31 +167,6 @@ class Reranker(StoredReranker):
         else:
             excerpts = [excerpt_of(c.generation, max_whole=MAX_WHOLE_OF_VERSION_1) for c in candidates]
         return Solutions(problem.strip(), candidates, excerpts, labels)
-
-    # OLD NAMES
-    def answer_probs(self, problem: str, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> FloatArray:
-        """P(right) of each cluster, where `labels` counts the clusters from 0; they sum to at most 1."""
-        samples = candidate_set(problem, candidates, labels)
-        given = dict(zip((c.sample for c in candidates), labels, strict=True))
-        found = {given[samples.clusters[a.label].first_sample]: a.confidence for a in self.rank(samples).answers}
-        return np.array([found[label] for label in range(len(found))])
-
-    def candidate_scores(
-        self, problem: str, candidates: Sequence[Candidate], labels: Sequence[int | None]
-    ) -> list[float | None]:
-        """The probability of each candidate's answer; None without an answer."""
-        probs_C = self.answer_probs(problem, candidates, labels)
-        return [None if label is None else float(probs_C[label]) for label in labels]
-
-    def scored(self, problem: GradedProblem) -> GradedProblem:
-        """A problem whose scores are the probabilities of the answers."""
-        scores = self.candidate_scores(problem.problem.text, problem.candidates, problem.labels)
-        scored = (replace(candidate, score=score) for candidate, score in zip(problem.candidates, scores, strict=True))
-        return replace(problem, candidates=tuple(scored))
-
-    def explain(self, problem: str, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> str | None:
-        """One sentence that compares the chosen answer with the vote's; None without two answers."""
-        return self.rank(candidate_set(problem, candidates, labels)).explanation
 
 
 _NEWER = ("solution_model", "scope")  # fields that the records of version 1 lack

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from quorum.reranking.estimators.estimates import estimate
 from quorum.reranking.formatting import counted
-from quorum.reranking.grading import Graded
+from quorum.reranking.grading import Graded, GradedProblem
 from quorum.reranking.strategies import is_scored
 
 
@@ -49,7 +49,14 @@ def caveats(graded: Graded, n: int) -> list[str]:
             f"{counted(graded.num_missing_scores, 'sample')} without a score ({graded.num_nan_scores:,} NaN). They "
             "take part in majority votes but are never ranked by score."
         )
-    return [*warnings, *_greedy_warnings(graded), *_given_grades(graded), *_judged(graded, n)]
+    return [
+        *warnings,
+        *_cut_off(graded),
+        *_unfinished(graded, n),
+        *_greedy_warnings(graded),
+        *_given_grades(graded),
+        *_judged(graded, n),
+    ]
 
 
 def _remedy(counts: Sequence[int]) -> str:
@@ -63,6 +70,40 @@ def _remedy(counts: Sequence[int]) -> str:
     if not num_excluded:
         return ""
     return f" Use `quorum report --min-samples {best}` to leave out {counted(num_excluded, 'problem')} with fewer."
+
+
+def _cut_off(graded: Graded) -> list[str]:
+    cut_off = [c for problem in graded.problems for c in problem.candidates if c.is_cut_off]
+    if not cut_off:
+        return []
+    total, num_silent = sum(len(p.candidates) for p in graded.problems), sum(c.answer is None for c in cut_off)
+    return [
+        f"{len(cut_off):,} of {counted(total, 'sample')} {'was' if len(cut_off) == 1 else 'were'} cut off. Such a "
+        f"sample votes only with an answer that it marked before, which leaves {num_silent:,} without a vote."
+    ]
+
+
+def _unfinished(graded: Graded, n: int) -> list[str]:
+    """How many samples depend on the convention for reasoning that never ends, and the accuracy with the other one."""
+    others = [problem.other_convention for problem in graded.problems if problem.other_convention is not None]
+    if not others:
+        return []
+    samples = counted(sum(problem.num_unfinished for problem in graded.problems), "sample")
+    are_read = sum(p.labels.count(None) for p in others) > sum(
+        p.labels.count(None) for p in graded.problems if p.other_convention is not None
+    )
+    now, option = ("counts", "skip") if are_read else ("does not count", "read")
+    return [
+        f"In {samples}, the only answer is marked in reasoning that never ends, as when a sampler stops at the first "
+        f"box. Here it {now}. With `--unfinished-reasoning {option}`, "
+        + _accuracies([problem.other_convention or problem for problem in graded.problems], n)
+    ]
+
+
+def _accuracies(problems: Sequence[GradedProblem], n: int) -> str:
+    found = {(e.name, e.n): e.mean for e in estimate(problems, sample_sizes=sorted({1, n}), ks=(1,), top_ns=(1,))}
+    vote = f", and the majority vote over {n} on {found['maj1', n]:.1%}" if n > 1 else ""
+    return f"a single sample is right on {found['pass', 1]:.1%} of problems{vote}."
 
 
 def _greedy_warnings(graded: Graded) -> list[str]:
@@ -106,11 +147,7 @@ def _judged(graded: Graded, n: int) -> list[str]:
     )
     if judged.num_accepted:
         strict = [replace(problem, also_correct=frozenset()) for problem in graded.problems]
-        found = {(e.name, e.n): e.mean for e in estimate(strict, sample_sizes=sorted({1, n}), ks=(1,), top_ns=(1,))}
-        text += (
-            f" Without its verdicts, a single sample is right on {found['pass', 1]:.1%} of problems, and the majority "
-            f"vote over {n} on {found['maj1', n]:.1%}."
-        )
+        text += f" Without its verdicts, {_accuracies(strict, n)}"
     if judged.num_unclear:
         text += f" Its reply on {counted(judged.num_unclear, 'answer')} was neither yes nor no; these count as wrong."
     return [text]

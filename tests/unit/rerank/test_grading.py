@@ -333,7 +333,7 @@ def test_the_order_of_rows_changes_nothing(drawn: list[tuple[int, str | None]], 
 
 
 def test_the_number_of_workers_changes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("quorum.reranking.grading.ALONE_S", 0.0)
+    monkeypatch.setattr("quorum.reranking.extraction.ALONE_S", 0.0)
     rows = [
         Row(id=f"p{i}", sample=sample, expected_answer="3", generation=f"The answer is {(i + sample) % 5}.")
         for i in range(220)
