@@ -76,8 +76,7 @@ class SampleReport(Report):
         Raises:
             InputError: the folder cannot be written to.
         """
-        choices = None if self.trained is None else self.trained.choices
-        write_folder(Path(folder), self, graded=self.samples.graded, estimates=self.estimates, choices=choices)
+        write_folder(Path(folder), self, graded=self.samples.graded, estimates=self.estimates, reranker=self.trained)
 
     def as_dict(self) -> dict[str, Any]:
         """The content of report.json."""

@@ -16,6 +16,7 @@ from quorum.reranking.formatting import counted
 from quorum.reranking.grading import Graded, grade_rows
 from quorum.reranking.judge import Judge, default_cache
 from quorum.reranking.misfits import Misfits
+from quorum.reranking.stored_choice import has_choice
 from quorum.samples import ReadCounts, ReadOptions, Row, read_records, read_rows
 from quorum.samples.detection import REMEDY
 from quorum.samples.read import note_if_none_correct
@@ -82,6 +83,10 @@ def _plain(value: Any) -> Any:
 
 FEWEST_WRONG = 3  # wrong samples, and no correct one, that make the columns suspicious
 RENAME = "Rename the field that holds the solution to `generation`."
+JOINT_SCORES = (
+    "Ignored the scores of an older reranker: each depends on all samples of its problem, so it says nothing about "
+    "fewer. Train the reranker again to get a score for each solution."
+)
 OptionsT = TypeVar("OptionsT", Policy, ReadOptions)
 
 
@@ -177,6 +182,8 @@ def grade_samples(
     read = partial(read_rows, files) if paths else partial(read_records, records)
     misfits = Misfits()
     rows = misfits.watch(read(options=reading, counts=counts))
+    if reading.score is None:
+        rows = _without_joint_scores(rows, counts)
     extraction = {"last_number": given.get("last_number", True), "re_extract": given.get("re_extract", False)}
     graded = grade_rows(
         with_progress(rows) if progress else rows,
@@ -199,6 +206,16 @@ def grade_samples(
     if reading.score is not None and all(candidate.score is None for candidate in candidates):
         raise InputError(f"no row has a number in `{reading.score}`. Name another field with --score.")
     return GradedSamples(graded, counts, tuple(map(file_facts, files)), policy, extraction)
+
+
+def _without_joint_scores(rows: Iterable[Row], counts: ReadCounts) -> Iterator[Row]:
+    """Drop the scores of a reranker of the first version. They include the votes of all samples, also for a subset."""
+    for row in rows:
+        if has_choice(row) and "selector" not in (row.model_extra or {}):
+            counts.add_notes([JOINT_SCORES])
+            yield row.model_copy(update={"reward_model_score": None})
+        else:
+            yield row
 
 
 def load_judge(name: str) -> Judge:

@@ -168,6 +168,11 @@ class Reranker(StoredReranker):
             excerpts = [excerpt_of(c.generation, max_whole=MAX_WHOLE_OF_VERSION_1) for c in candidates]
         return Solutions(problem.strip(), candidates, excerpts, labels)
 
+    def candidate_scores(self, problem: str, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> None:
+        """Only marks the reranker as an `AnswerEvaluator`."""
+
+    explain = candidate_scores
+
 
 _NEWER = ("solution_model", "scope")  # fields that the records of version 1 lack
 

@@ -8,7 +8,10 @@ from quorum.charts import BLUE, GREY, Axis, Line, histogram, line_chart, linear_
 from quorum.metrics import thinned
 from quorum.reranking.estimators.estimates import Curve
 from quorum.reranking.formatting import counted, percent
+from quorum.reranking.grading import GradedProblem
+from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.naming import RERANKER, colour, stem, title
+from quorum.reranking.planning.savings import savings
 from quorum.reranking.report.report import Report
 from quorum.reranking.strategies import STRATEGIES
 
@@ -52,6 +55,23 @@ def accuracy_by_samples(report: Report) -> list[Figure]:
         caption += " The reranker is cross-validated, and sees only the samples of each subset."
     x = log_axis("samples per problem", [m.n for m in curves[0].points], template="{:g} samples")
     return [_line_figure("curves", lines, x, "accuracy", caption, what="Accuracy by number of samples", is_wide=True)]
+
+
+def accuracy_by_tokens(
+    report: Report, problems: Sequence[GradedProblem], reranker: CrossValidation | None
+) -> list[Figure]:
+    """Accuracy against tokens, for votes and races."""
+    if report.savings is None:
+        return []
+    weights = reranker.solution_scores if reranker and len(reranker.problems) == len(problems) else None
+    found = savings(problems, weights=weights, seed=report.settings["seed"])
+    caption = (
+        "A race counts votes as samples finish, and cancels the rest once one answer leads. Its points are races that "
+        "wait for a larger or smaller lead."
+        + (" The weighted race counts each vote by a cross-validated reranker's score." if weights else "")
+        + (" Tokens are estimated from characters." if report.savings.is_estimated else "")
+    )
+    return [] if found is None else [Figure("tokens", found.chart(), caption)]
 
 
 def accuracy_by_parameter(report: Report) -> list[Figure]:

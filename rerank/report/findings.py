@@ -43,6 +43,7 @@ def findings(report: Report) -> list[str]:
         *_reranker(report),
         f"A perfect reranker would add {percent(oracle.value - vote.value)} points to majority vote: "
         f"{percent(oracle.value)}% of problems have at least one correct sample (Pass@{oracle.n}).",
+        *filter(None, [report.savings_note]),
         *_ties(report),
         *_models(report),
         *_joint_vote(report),
@@ -57,14 +58,14 @@ def conclusion(report: Report) -> str:
         return f"One sample is right on {percent(by_name['pass', 1].value)}% of problems"
     voted = comparison_with(report, by_name["maj1", report.n], "pass")
     text = f"Majority vote {_effect(voted)}"
-    names = {RERANKING: "weighting by scores", RERANKER: "a learned reranker"}
+    names = {RERANKING: "reranking", RERANKER: "a learned reranker"}
     found = [c for c in report.comparisons if c.a in names and c.b == VOTE]
     if not found:
         return text
     best = max(found, key=lambda c: (c.verdict == "better", c.difference))
     if voted and voted.verdict == best.verdict == "better":
         return f"{text}, and {names[best.a]} another {percent(best.difference)}"
-    return f"{text}; {'reranking' if len(found) > 1 and best.verdict == 'tied' else names[best.a]} {_effect(best)}"
+    return f"{text}; {names[best.a]} {_effect(best)}"
 
 
 def _effect(compared: PairedComparison | None) -> str:

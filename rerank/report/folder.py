@@ -3,14 +3,14 @@
 import contextlib
 import json
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from quorum.errors import InputError
 from quorum.reranking.choice import cluster_fields, select_all, selection_fields, strategy_names
 from quorum.reranking.estimators.estimates import Estimate
 from quorum.reranking.grading import Graded, GradedProblem
-from quorum.reranking.learned.cross_validation import HeldOutChoice
+from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.report.markdown import table as table
 from quorum.reranking.report.markdown import table_note as table_note
 from quorum.reranking.report.markdown import to_markdown
@@ -28,7 +28,7 @@ def write_folder(
     *,
     graded: Graded,
     estimates: Sequence[Estimate],
-    choices: Mapping[str, HeldOutChoice] | None = None,
+    reranker: CrossValidation | None = None,
 ) -> None:
     """Write the four files.
 
@@ -36,7 +36,7 @@ def write_folder(
     so if it exists, all files belong to the same report.
 
     Args:
-        choices: of the cross-validated reranker, by problem id.
+        reranker: of the report; the page shows what it chooses.
 
     Raises:
         InputError: the folder cannot be written to.
@@ -49,7 +49,7 @@ def write_folder(
         # The stack closes in reverse order, so report.json is renamed last
         for name, parts in (
             (REPORT, (to_json(report),)),
-            (PAGE, render_page(report, graded, choices=choices)),
+            (PAGE, render_page(report, graded, reranker=reranker)),
             (MARKDOWN, (to_markdown(report),)),
             (PER_PROBLEM, per_problem_lines(graded.problems, estimates, k=k, top_n=top_n, seed=settings["seed"])),
         ):

@@ -26,6 +26,7 @@ from quorum.reranking.estimators.estimates import (
 from quorum.reranking.grading import Graded, GradedProblem
 from quorum.reranking.learned.gain import Gain
 from quorum.reranking.naming import title
+from quorum.reranking.planning.savings import MIN_SAMPLES, RaceSavings, savings
 from quorum.reranking.report.caveats import caveats
 from quorum.reranking.report.difficulty import DifficultyBucket, correct_share, difficulty, rescue_ratio
 from quorum.reranking.report.joint_vote import JointVote, joint_vote
@@ -62,6 +63,8 @@ class Report:
         auroc_of_models: see the function; None without several models.
         reranker: what a reranker trained on these samples would gain with all of them; None if it is left out.
         reranker_note: why it is left out, or measured on some of the problems only.
+        savings: what a race would save; None with too few samples, or without their lengths.
+        savings_note: the same in a sentence.
         joint_vote: whether the models' samples are worth more together; None without several models.
         risk_coverage: [coverage, error rate] per strategy, by decreasing confidence.
         score_quality: ranking and calibration of the scores; None without scores.
@@ -97,6 +100,8 @@ class Report:
     joint_vote: JointVote | None = None
     reranker: Gain | None = None
     reranker_note: str | None = None
+    savings: RaceSavings | None = None
+    savings_note: str | None = None
 
     def as_dict(self) -> dict[str, Any]:
         """The report as plain JSON values."""
@@ -137,7 +142,7 @@ def build_report(
     metrics = summarise(last, seed=seed)
     parameters = parameter_curves(problems, n, seed=seed)
     shares = parameter_grid(max_clusters(problems))
-    models = model_accuracies(problems)
+    models, saved = model_accuracies(problems), savings(problems, seed=seed)
     return Report(
         num_problems=len(problems),
         num_samples=_num_samples(problems),
@@ -171,7 +176,15 @@ def build_report(
         joint_vote=joint_vote(problems, models, seed=seed),
         reranker=None if reranker.validation is None else reranker.validation.gain,
         reranker_note=reranker.note,
+        savings=None if saved is None else saved.race,
+        savings_note=_no_savings(n) if saved is None else saved.sentence,
     )
+
+
+def _no_savings(n: int) -> str | None:
+    if n >= MIN_SAMPLES:
+        return "To see how many tokens a race would save, add the texts or `num_generated_tokens` to the rows."
+    return f"With fewer than {MIN_SAMPLES} samples per problem, stopping early saves few tokens." if n > 1 else None
 
 
 def estimate_all(

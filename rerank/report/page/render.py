@@ -1,6 +1,6 @@
 """The page of a report: the answer, its chart, the findings, all strategies, more figures, and every problem."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from html import escape
 from pathlib import Path
 from typing import Any
@@ -8,7 +8,7 @@ from typing import Any
 from quorum.reranking.estimators.estimates import Metric
 from quorum.reranking.formatting import counted, interval, percent, points
 from quorum.reranking.grading import Graded
-from quorum.reranking.learned.cross_validation import HeldOutChoice
+from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.markup import inline_html
 from quorum.reranking.naming import RERANKER, is_oracle, listed, stem, title
 from quorum.reranking.report import figures
@@ -20,12 +20,12 @@ from quorum.reranking.report.page.problems import listed_problems, page_data
 from quorum.reranking.report.report import Report
 
 
-def render_page(report: Report, graded: Graded, *, choices: Mapping[str, HeldOutChoice] | None = None) -> Iterator[str]:
+def render_page(report: Report, graded: Graded, *, reranker: CrossValidation | None = None) -> Iterator[str]:
     """The parts of the page. The same report gives the same bytes.
 
     Args:
         graded: the problems to browse, with the solution texts that were kept.
-        choices: of the cross-validated reranker, by problem id.
+        reranker: of the report; the page shows what it chooses.
     """
     settings = report.settings
     k, top_n = max(settings["ks"], default=1), max(settings["top_ns"], default=1)
@@ -42,6 +42,7 @@ def render_page(report: Report, graded: Graded, *, choices: Mapping[str, HeldOut
         Section(
             "strategies", "All strategies", f'{_table(report)}<p class="note">{inline_html(table_note(report))}</p>'
         ),
+        Section("tokens", "Tokens", _figures(figures.accuracy_by_tokens(report, graded.problems, reranker))),
         Section("models", "Accuracy by model", _models(report)),
         Section(
             "parameter",
@@ -68,7 +69,7 @@ def render_page(report: Report, graded: Graded, *, choices: Mapping[str, HeldOut
         sections=[section for section in sections if section.html],
         settings=Section("settings", "Files and settings", _provenance(report)),
         list_note=list_note,
-        data=page_data(listed, k=k, top_n=top_n, seed=settings["seed"], choices=choices),
+        data=page_data(listed, k=k, top_n=top_n, seed=settings["seed"], choices=reranker.choices if reranker else None),
     )
 
 

@@ -13,7 +13,6 @@ from hypothesis import strategies as st
 
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError
-from quorum.reranking.bulk import RerankSummary, check_scores
 from quorum.reranking.choice import is_correct
 from quorum.reranking.estimators.estimates import estimate
 from quorum.reranking.grading import GivenGrades, Graded, GradedProblem, grade_rows
@@ -179,8 +178,6 @@ def test_warns_if_all_scores_are_nan() -> None:
     graded = grade([row("a", 0, reward_model_score=math.nan), row("a", 1, reward_model_score=math.nan)])
     assert any(w.startswith("All 2 scores are NaN") for w in caveats(graded, 2))
     assert caveats(grade([row("a", 0), row("a", 1)]), 2) == []
-    with pytest.raises(InputError, match="all scores are NaN"):
-        check_scores("w.rr", RerankSummary(num_nan=graded.num_nan_scores))
 
 
 def test_refuses_no_rows() -> None:
