@@ -28,6 +28,8 @@ class DeepSpeedEngine:
         if config["bf16"]["enabled"]:
             for parameter in model.parameters():  # DeepSpeed does not cast what was added to a sharded model
                 parameter.data = parameter.data.bfloat16()
+        if optimizer.algorithm != "adamw":
+            process.say(f"warning: DeepSpeed flattens matrices, so it uses AdamW instead of {optimizer.algorithm}.")
         self._process = process
         self._engine, _, _, _ = deepspeed.initialize(
             model=model,

@@ -9,6 +9,7 @@ import torch
 from safetensors.torch import load_file, save_file
 from torch import Tensor, nn
 
+from quorum.training.muon import muon
 from quorum.training.settings import OptimizerSection
 
 _WEIGHTS, _OPTIMIZER = "weights.safetensors", "optimizer.safetensors"
@@ -93,7 +94,7 @@ class PlainEngine:
     def __init__(self, model: nn.Module, section: OptimizerSection) -> None:
         self.model = model
         self._clip = section.clip
-        self._optimizer = adamw(model, section)
+        self._optimizer = (muon if section.algorithm == "muon" else adamw)(model, section)
 
     def backward(self, loss: Tensor, *, last: bool) -> None:
         loss.backward()  # type: ignore[no-untyped-call]

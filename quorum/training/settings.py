@@ -85,8 +85,13 @@ class LoraSection(Section):
 
 
 class OptimizerSection(Section):
-    """AdamW with a learning rate schedule and gradient clipping."""
+    """The optimizer, with a learning rate schedule and gradient clipping."""
 
+    algorithm: Literal["adamw", "muon"] = Field(
+        default="adamw",
+        description="muon orthogonalizes the updates of matrices inside the layers; with DeepSpeed, which flattens "
+        "them, AdamW is used",
+    )
     lr: PositiveFloat = Field(default=1e-4, description="peak learning rate")
     schedule: Schedule = Field(
         default="cosine", description="learning rate after the warmup: cosine, linear or constant"
