@@ -29,7 +29,7 @@ WORD_SETS = ("mistral", "chatgpt", "llama", "svamp", "gpt3", "qwen")
 MATH_SETS = ("amc_aime70_llama32_3b_rl_k50", "math100_llama31_8b_k32", "math100_llama32_3b_k16")
 CALIBRATION_SETS = ("mistral", "qwen", "math100_llama31_8b_k32")
 # These gain nothing on word problems.
-ONLY_MATHEMATICS = ("small", "large", "mentioned", "wrong_formula", "prose", "doubts", "code")
+ONLY_MATHEMATICS = ("small", "large", "mentioned", "prose", "doubts", "code")
 NUM_MODELS = 10  # that vote together; of similar accuracy, so that the features do not learn to recognize the best one
 L2 = 40.0
 MIN_STD = 0.05

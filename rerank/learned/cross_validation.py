@@ -22,7 +22,7 @@ from quorum.reranking.learned.gain import Gain
 from quorum.reranking.learned.priors import Part, hyperparameters
 from quorum.reranking.learned.samples import NONE
 from quorum.reranking.learned.softmax import Groups
-from quorum.reranking.learned.solution_model import sigmoid, to_vote_weights
+from quorum.reranking.learned.solution_model import sigmoid
 from quorum.reranking.learned.subsets import Subsets
 from quorum.reranking.learned.vote_features import answer_table
 from quorum.types import FloatArray
@@ -87,11 +87,6 @@ class CrossValidation:
         samples = self.data.samples
         votes_S, importance_S = samples.label_S != NONE, samples.sizes_P[samples.problem_S] ** -0.5
         return platt(self.solution_logits_S[votes_S], self.data.is_right_S[votes_S], importance_S[votes_S])
-
-    @cached_property
-    def vote_weights(self) -> list[FloatArray]:
-        """For each problem, the held-out weight of each candidate's vote; see `Reranker.vote_weights`."""
-        return np.split(to_vote_weights(self.solution_logits_S), self.data.samples.starts_P[1:])
 
     @cached_property
     def solution_scores(self) -> list[FloatArray]:

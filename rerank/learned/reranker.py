@@ -12,14 +12,13 @@ from quorum.errors import InputError
 from quorum.models.model_folder import RERANKER
 from quorum.programs.solutions import read_solution
 from quorum.reranking.excerpts import excerpt_of
-from quorum.reranking.learned.columns import column_feature
 from quorum.reranking.learned.confidence import NONE_FEATURES, Evidence, answer_probs
 from quorum.reranking.learned.explanation import explain
 from quorum.reranking.learned.samples import Samples, Solutions
-from quorum.reranking.learned.solution_model import SolutionModel, to_vote_weights
+from quorum.reranking.learned.solution_features import SOLUTION_FEATURES
 from quorum.reranking.learned.storage import StoredReranker, read_reranker, write_reranker
 from quorum.reranking.learned.subsets import Subsets
-from quorum.reranking.learned.vote_features import answer_table
+from quorum.reranking.learned.vote_features import VOTE_FEATURES, answer_table
 from quorum.reranking.selector import CandidateSet, Needs, Ranking, Selector, candidate_set, rank_by_confidence
 from quorum.types import Candidate
 
@@ -86,11 +85,6 @@ class Reranker(StoredReranker):
         alone = () if self.solution_model is None else self.solution_model.weights
         return [name for name in dict.fromkeys((*self.weights, *alone)) if name not in NONE_FEATURES]
 
-    @property
-    def facts(self) -> tuple[str, ...]:
-        """The features that need more than the texts."""
-        return tuple(name for name in self.features if column_feature(name) is not None)
-
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         """P(correct) of each solution alone; 0 without an answer.
 
@@ -111,17 +105,14 @@ class Reranker(StoredReranker):
         Raises:
             InputError: the file is of version 1.
         """
-        model, samples = self._alone(problem, candidates)
-        return list(model.scores(samples).round(DECIMALS).tolist())
-
-    def vote_weights(self, problem: str, candidates: Sequence[Candidate]) -> list[float]:
-        """How much the vote of each candidate should count, from that candidate alone; 1 for an average one.
-
-        Raises:
-            InputError: the file is of version 1.
-        """
-        model, samples = self._alone(problem, candidates)
-        return list(to_vote_weights(model.logits(samples)).tolist())
+        if self.solution_model is None:
+            raise InputError(
+                "this reranker only compares solutions with each other, and cannot score one alone. Train it again: "
+                "quorum train reranker"
+            )
+        solutions = self._solutions(problem, candidates, [None if c.answer is None else 0 for c in candidates])
+        scores_S = self.solution_model.scores(Samples([solutions], self.solution_model.weights))
+        return list(scores_S.round(DECIMALS).tolist())
 
     def rank(self, candidates: CandidateSet) -> Ranking:
         """Rank the answers to a problem by the probability that they are right."""
@@ -152,26 +143,12 @@ class Reranker(StoredReranker):
         found = [self._solutions(problem, candidates, [None] * len(candidates)) for problem, candidates in problems]
         return _caveat(self.scope.shifted(found))
 
-    def _alone(self, problem: str, candidates: Sequence[Candidate]) -> tuple[SolutionModel, Samples]:
-        if self.solution_model is None:
-            raise InputError(
-                "this reranker only compares solutions with each other, and cannot score one alone. Train it again: "
-                "quorum train reranker"
-            )
-        solutions = self._solutions(problem, candidates, [None if c.answer is None else 0 for c in candidates])
-        return self.solution_model, Samples([solutions], self.solution_model.weights)
-
     def _solutions(self, problem: str, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> Solutions:
         if self.scores_alone:
             excerpts = [excerpt_of(c.generation, c.reasoning) for c in candidates]
         else:
             excerpts = [excerpt_of(c.generation, max_whole=MAX_WHOLE_OF_VERSION_1) for c in candidates]
         return Solutions(problem.strip(), candidates, excerpts, labels)
-
-    def candidate_scores(self, problem: str, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> None:
-        """Only marks the reranker as an `AnswerEvaluator`."""
-
-    explain = candidate_scores
 
 
 _NEWER = ("solution_model", "scope")  # fields that the records of version 1 lack
@@ -197,8 +174,8 @@ class RerankerSelector(Selector):
 
     @property
     def needs(self) -> Needs:
-        reads_texts = "wordier" in self.reranker.features or not self.reranker.scores_alone
-        return Needs(texts=reads_texts, all_samples=True)
+        features = (VOTE_FEATURES.get(name) or SOLUTION_FEATURES.get(name) for name in self.reranker.features)
+        return Needs(texts=any(feature.needs_text for feature in features if feature), all_samples=True)
 
     @property
     def num_samples(self) -> int | None:
@@ -206,6 +183,9 @@ class RerankerSelector(Selector):
 
     def rank(self, samples: CandidateSet) -> Ranking:
         return self.reranker.rank(samples)
+
+    def caveat_for(self, problems: Iterable[tuple[str, Sequence[Candidate]]]) -> str | None:
+        return self.reranker.shift_note(problems)
 
     def check_risk(self, max_risk: float, *, num_samples: int | None, models: Collection[str]) -> None:
         if reason := self.reranker.scope.outside_setup(num_samples, models):

@@ -43,8 +43,4 @@ class SolutionModel:
 
 
 def sigmoid(logits_S: FloatArray) -> FloatArray:
-    return 1 / (1 + to_vote_weights(-logits_S))
-
-
-def to_vote_weights(logits_S: FloatArray) -> FloatArray:
-    return np.exp(logits_S.clip(-MAX_LOGIT, MAX_LOGIT))
+    return 1 / (1 + np.exp(-logits_S.clip(-MAX_LOGIT, MAX_LOGIT)))

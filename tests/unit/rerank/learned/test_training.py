@@ -106,8 +106,8 @@ def test_learns_from_answers_and_token_counts_alone() -> None:
     assert found.gain is not None
     assert found.gain.reranker == 1.0
     assert not found.selector.needs.texts
-    short, long = found.vote_weights("", [Candidate(0, "5", num_tokens=1000), Candidate(1, "6", num_tokens=3000)])
-    assert short > 1 > long
+    short, long = found.score_candidates("", [Candidate(0, "5", num_tokens=1000), Candidate(1, "6", num_tokens=3000)])
+    assert short > 0.8 > 0.2 > long
 
 
 def test_combines_named_score_columns() -> None:
@@ -255,7 +255,7 @@ def test_held_out_results_agree_with_each_other(demo: tuple[GradedProblem, ...])
     assert found.right([(p, range(16)) for p in range(60)]) == pytest.approx(reranker)
     assert found.accuracy(16, vote) == pytest.approx(reranker)
     assert found.right([(p, [3]) for p in range(60)]).tolist() == [problem.is_right[3] for problem in demo[:60]]
-    assert [len(weights) for weights in found.vote_weights] == [16] * 60
+    assert [len(scores) for scores in found.solution_scores] == [16] * 60
 
 
 # From a file of version 1 that was made before some features existed. Its scores must stay the same.

@@ -111,7 +111,8 @@ def test_reports_strategies_that_are_worse_than_the_vote() -> None:
     assert verdicts["w.rr", "maj1"] == "tied"  # 0.4 + 0.5 + 0.3 outweigh 0.9
     sentences = findings(report)
     assert sentences[2] == (
-        "The vote weighted by scores (W.RR) is right on 100.0% of problems (95% CI 94.0 to 100.0). No significant difference "
+        "The vote weighted by scores (W.RR) is right on 100.0% of problems (95% CI 94.0 to 100.0). "
+        "No significant difference "
         "from majority vote (100.0%, p = 1.000)."
     )
     assert "**Worse than majority vote**: RR.All, RR.Maj3 (-100.0 points)." in sentences
