@@ -90,6 +90,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="graded samples of 25 problems or more",
     )
     reranker.add_argument("-o", "--output", type=Path, required=True, metavar="FILE", help="the reranker, a JSON file")
+    reranker.add_argument(
+        "--scores",
+        action="extend",
+        type=lambda names: names.split(","),
+        default=[],
+        metavar="FIELDS",
+        help="fields with further scores to combine, such as prm,orm; `reward_model_score` is read anyway",
+    )
     add_limit_argument(reranker)
     add_grade_arguments(reranker)
 
@@ -228,13 +236,13 @@ def _dry_run(args: argparse.Namespace, recipe: Any) -> int:
 
 def _train_reranker(args: argparse.Namespace) -> int:
     """Learn from graded samples, and say what that adds to the majority vote."""
-    from quorum.api.choosing import train_reranker
+    from quorum.api.rerankers import train_reranker
     from quorum.api.sample_data import sample_files
 
     check_file(args.output)
     files = sample_files(args.files)
     check_not_read(files, args.output)
-    reranker = train_reranker(files, progress=not args.quiet, **sample_options(args))
+    reranker = train_reranker(files, scores=args.scores, progress=not args.quiet, **sample_options(args))
     reranker.save(args.output)
     print(inert(reranker.summary), file=sys.stderr)
     print(f"Choose answers with it: quorum rerank FILE --evaluator {args.output}", file=sys.stderr)
