@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass, fields
 from typing import Any
 
 from quorum.models import FinishReason
-from quorum.reranking.naming import counted
+from quorum.reranking.formatting import counted
 from quorum.reranking.selector import ConfidenceKind
 from quorum.reranking.stopping.rules import Reason
 from quorum.reranking.strategies import Cluster

@@ -21,8 +21,10 @@ import numpy as np
 from quorum.lab.benchmarks.timing import options
 from quorum.reranking.grading import GradedProblem, grade_rows
 from quorum.reranking.planning.bounds import simultaneous_lower
-from quorum.reranking.planning.plans import Plan, cheapest, future_interval, make_plans, with_bounds
-from quorum.reranking.stopping.replay import replay
+from quorum.reranking.planning.picking import Goal, Picker
+from quorum.reranking.planning.planner import make_plans
+from quorum.reranking.planning.plans import Plan, future_interval, with_bounds
+from quorum.reranking.stopping.replay import GUARANTEED_RULES, replay
 from quorum.reranking.stopping.rules import StopRule, parse_rule
 from quorum.samples import read_rows
 from quorum.types import FloatArray
@@ -46,7 +48,7 @@ def check(path: Path, limit: int, num_splits: int) -> None:
     graded = grade_rows(read_rows([path]), workers=1, limit=limit)
     fewest = max(2, sorted(len(p.candidates) for p in graded.problems)[len(graded.problems) // 2])
     problems = [p for p in graded.problems if len(p.candidates) >= fewest]
-    plans = make_plans(problems)
+    plans = make_plans(problems, stops=GUARANTEED_RULES)
     runs = np.stack([runs_of(problems, plan) for plan in plans])
     stream = np.random.default_rng(0)
     inside, errors, met, made = np.zeros((num_splits, len(plans))), np.zeros((num_splits, len(plans))), 0, 0
@@ -60,7 +62,7 @@ def check(path: Path, limit: int, num_splits: int) -> None:
             low, high = future_interval(plan, len(other))
             inside[s, m], errors[s, m] = low <= seen <= high, plan.accuracy - seen
         target = max(plan.lower for plan in made_here) - 0.02
-        chosen = cheapest(made_here, target)
+        chosen = Picker(made_here, Goal(target)).pick()
         if chosen is not None:
             made += 1
             met += bool(plans[made_here.index(chosen)].values[other].mean() >= target)

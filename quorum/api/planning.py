@@ -1,44 +1,88 @@
 """Plan the next run: what other numbers of samples, strategies and stopping rules would achieve and cost."""
 
 import json
+import os
 from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Unpack
 
-from quorum.api.sample_data import SampleData, SampleOptions, check_options, grade_samples, listed, read_warnings
-from quorum.errors import explained_imports
+from quorum.api.sample_data import (
+    SampleData,
+    SampleOptions,
+    check_options,
+    grade_samples,
+    listed,
+    paths_or_records,
+    read_warnings,
+    sample_files,
+)
+from quorum.errors import InputError, explained_imports
+from quorum.models.api_keys import without_secrets
 from quorum.models.token_probs import FIELDS as TOKEN_PROBS
-from quorum.reranking.naming import to_html
+from quorum.reranking.excerpts import TRAINING_CHARS
+from quorum.reranking.grading import Graded, GradedProblem, has_scores
+from quorum.reranking.learned.cross_validation import CrossValidation, cross_validate
+from quorum.reranking.learned.reranker import Reranker
+from quorum.reranking.learned.training import train_validated
+from quorum.reranking.markup import to_html
 from quorum.reranking.planning.costs import Rates, count_tokens
 from quorum.reranking.planning.document import PlanDocument, plan_markdown, plan_svg
-from quorum.reranking.planning.plans import STOP_RULES, make_plans
+from quorum.reranking.planning.picking import Goal, Picker, can_run
+from quorum.reranking.planning.planner import STOP_RULES, make_plans
 from quorum.reranking.planning.power import powers
-from quorum.reranking.report.sections import caveats
+from quorum.reranking.planning.serve_config import RERANKER_FILE, Source, serve_yaml
+from quorum.reranking.report.caveats import caveats
 from quorum.reranking.strategies import DEFAULT_TOP_NS, PLANNED_KS
+from quorum.runs.resuming import COMMAND
+from quorum.runs.shards import recorded_settings
 from quorum.samples.write import atomic_file, write_parts
 
-TEXT_BYTES = 256 * 2**20  # of solutions to keep; tokens are estimated from their length if the rows have no counts
-DOCUMENT, MARKDOWN, CHART = "plan.json", "plan.md", "frontier.svg"
-NAMES = (DOCUMENT, MARKDOWN, CHART)
+DOCUMENT, MARKDOWN, CHART, CONFIG = "plan.json", "plan.md", "frontier.svg", "serve.yaml"
+NAMES = (DOCUMENT, MARKDOWN, CHART, CONFIG, RERANKER_FILE)
 
 
+@dataclass(frozen=True, eq=False, repr=False)
 class SamplePlan(PlanDocument):
-    """Plans for the next run: `plans` has all of them, `frontier` the best by cost, `chosen` the recommended one."""
+    """Plans for the next run: `plans` has all of them, `frontier` the best by cost, `chosen` the recommended one.
+
+    Attributes:
+        source: the models for serve.yaml.
+        reranker: trained on all problems, if the chosen plan uses one.
+    """
+
+    source: Source = field(default_factory=Source)
+    reranker: Reranker | None = None
 
     def to_json(self) -> str:
         """The content of plan.json."""
         return json.dumps(self.as_dict(), ensure_ascii=False, indent=1, allow_nan=False) + "\n"
 
-    def save(self, folder: str | Path) -> None:
-        """Write plan.json, plan.md and frontier.svg.
+    def save(self, folder: str | Path) -> list[str]:
+        """Write plan.json, plan.md and frontier.svg; for the chosen plan, serve.yaml and perhaps reranker.json.
+
+        Returns:
+            The names of the files.
 
         Raises:
             InputError: the folder cannot be written to.
         """
-        contents = (self.to_json(), plan_markdown(self, everything=True), plan_svg(self) + "\n")
-        for name, content in zip(NAMES, contents, strict=True):
-            with atomic_file(Path(folder) / name) as file:
+        folder, chosen = Path(folder), self.chosen
+        contents = {
+            DOCUMENT: self.to_json(),
+            MARKDOWN: plan_markdown(self, everything=True),
+            CHART: plan_svg(self) + "\n",
+        }
+        if chosen is not None and can_run(chosen):
+            contents[CONFIG] = serve_yaml(chosen, self.source)
+        if self.reranker is not None:
+            self.reranker.save(folder / RERANKER_FILE)
+        for name, content in contents.items():
+            with atomic_file(folder / name) as file:
                 write_parts([content], file)
+        if CONFIG not in contents:
+            (folder / CONFIG).unlink(missing_ok=True)  # of an earlier plan
+        return [*contents, *[RERANKER_FILE] * (self.reranker is not None)]
 
     def __repr__(self) -> str:
         return plan_markdown(self).rstrip()
@@ -52,12 +96,16 @@ def plan(
     data: SampleData,
     *,
     target: float | None = None,
+    budget: float | None = None,
     confidence: float = 0.95,
     problems: int | None = None,
     n: int | Sequence[int] | None = None,
     k: int | Sequence[int] = PLANNED_KS,
     top_n: int | Sequence[int] = DEFAULT_TOP_NS,
     stop: str | Sequence[str] | None = None,
+    reranker: bool = True,
+    generator: str | None = None,
+    evaluator: str | None = None,
     price: float | None = None,
     prompt_price: float | None = None,
     evaluator_price: float | None = None,
@@ -68,17 +116,23 @@ def plan(
     progress: bool = False,
     **options: Unpack[SampleOptions],
 ) -> SamplePlan:
-    """Predict the accuracy and cost of other numbers of samples, strategies and stopping rules.
+    """Predict the accuracy and cost of other numbers of samples, strategies and stopping rules, and pick one plan.
+
+    Without a target or a budget, that is the cheapest plan that matches the full vote and waits no longer.
 
     Args:
         data: samples with expected answers, as for `quorum.report`.
         target: accuracy to reach; the result then recommends the cheapest plan.
+        budget: mean tokens per problem; the result then recommends the most accurate plan within it.
         confidence: of reaching the target.
         problems: number of problems in the next run. The default is as many as in the data.
         n: numbers of samples to consider.
         k, top_n: parameters of the strategies to consider.
         stop: stopping rules to consider; see docs/planning.md.
-        price, prompt_price, evaluator_price: per million tokens that are generated, in the problem, and read by the
+        reranker: whether to consider a reranker that learns from these samples.
+        generator, evaluator: the models that wrote and scored the samples, for serve.yaml. `quorum sample` records its
+            generator.
+        price, prompt_price, evaluator_price: per million tokens that are generated, in prompts, and read by the
             evaluator, in any currency. Without prices, plans are compared by tokens.
         speed, evaluator_speed: in tokens per second, over all parallel requests.
         free_scores: whether samples come with their scores, as with a probe that reads its own generator. Token
@@ -91,31 +145,33 @@ def plan(
         InputError: the data cannot be read, or a problem has no expected answer.
     """
     check_options(plan, options)
+    goal, sizes = Goal(target, budget), None if n is None else listed(n)
     is_free = free_scores or options.get("score") in TOKEN_PROBS
     rates = Rates(price, prompt_price, evaluator_price, speed, evaluator_speed, is_free)
-    samples = grade_samples(data, page_bytes=TEXT_BYTES, progress=progress, **options)
+    samples = grade_samples(data, excerpts=TRAINING_CHARS if reranker else False, progress=progress, **options)
     graded = samples.graded
+    fewest = min(len(problem.candidates) for problem in graded.problems)
+    notes = read_warnings(samples.counts) + caveats(graded, fewest) + _cost_notes(graded, budget)
+    validation = None
+    try:
+        validation = (
+            _cross_validated(graded.problems, [n for n in sizes or () if 1 < n <= fewest], seed) if reranker else None
+        )
+    except InputError as error:
+        notes.append(f"No plan uses a reranker: {error.args[0]}")
     plans = make_plans(
         graded.problems,
         rates=rates,
-        sizes=None if n is None else listed(n),
+        sizes=sizes,
         ks=listed(k),
         top_ns=listed(top_n),
         stops=STOP_RULES if stop is None else listed(stop),
+        reranker=validation,
         confidence=confidence,
         seed=seed,
     )
-    notes = read_warnings(samples.counts) + caveats(graded, min(len(problem.candidates) for problem in graded.problems))
-    tokens = count_tokens(graded.problems)
-    if tokens.sample is None:
-        notes.append(
-            "The rows have neither solutions nor token counts, so plans are compared by the number of samples to draw "
-            "and to score, and there are no costs or times."
-        )
-    elif tokens.is_estimated:
-        notes.append("The rows have no token counts, so tokens are estimated: one for every four characters.")
-    if not graded.has_scores:
-        notes.append("The samples have no scores, so no plan uses an evaluator. Score them with `quorum score`.")
+    picker = Picker(plans, goal)
+    chosen = picker.pick()
     return SamplePlan(
         plans=tuple(plans),
         powers=tuple(powers(graded.problems, plans, seed=seed)),
@@ -124,4 +180,51 @@ def plan(
         confidence=confidence,
         future_problems=problems or len(graded.problems),
         notes=tuple(notes),
+        budget=budget,
+        held_out=picker.held_out(seed=seed),
+        source=_source(data, generator, evaluator),
+        reranker=train_validated(validation) if validation and chosen and chosen.uses_reranker else None,
     )
+
+
+def _cross_validated(problems: Sequence[GradedProblem], sizes: Sequence[int], seed: int) -> CrossValidation:
+    """A reranker that runs alone, without the evaluator whose scores the rows may have.
+
+    Raises:
+        InputError: none can be learned; the message says why.
+    """
+    if has_scores(problems):
+        problems = [replace(p, candidates=tuple(replace(c, score=None) for c in p.candidates)) for p in problems]
+    validation = cross_validate(problems, sizes=sizes, seed=seed)
+    if (number := len(validation.problems)) < len(problems):
+        raise InputError(f"it can read only {number:,} of these problems. Plan from that many: --limit {number}")
+    return validation
+
+
+def _cost_notes(graded: Graded, budget: float | None) -> list[str]:
+    tokens, notes = count_tokens(graded.problems), []
+    if tokens.lengths is None and budget is not None:
+        raise InputError("a budget needs rows with solutions or `num_generated_tokens`. Use --target instead.")
+    if tokens.lengths is None:
+        notes.append(
+            "The rows have neither solutions nor token counts, so plans are compared by the number of samples to draw "
+            "and to score, and there are no costs, times or races."
+        )
+    elif tokens.is_estimated:
+        notes.append("The rows have no token counts, so tokens are estimated: one for every four characters.")
+    if not graded.has_scores:
+        notes.append("The samples have no scores, so no plan uses a verifier. To try one, run `quorum score`.")
+    return notes
+
+
+def _source(data: SampleData, generator: str | None, evaluator: str | None) -> Source:
+    """The models that the user names, or else the generator that `quorum sample` has recorded next to all files."""
+    paths = paths_or_records(data)[0] if isinstance(data, str | Path | list | tuple) else []
+    recorded = [recorded_settings(path).get(COMMAND) or {} for path in sample_files(paths)] if paths else []
+    command = recorded[0] if recorded and all(one == recorded[0] for one in recorded) else {}
+    return Source(_located(generator) or command.get("generator"), _located(evaluator), command.get("sampling"))
+
+
+def _located(name: str | None) -> str | None:
+    """A model's name that holds in any folder, and has no password."""
+    return name and (str(Path(name).resolve()) if os.path.exists(name) else without_secrets(name))

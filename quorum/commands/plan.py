@@ -1,6 +1,7 @@
 """`quorum plan`: find the cheapest number of samples, strategy and stopping rule for your next run."""
 
 import argparse
+import shlex
 import sys
 from pathlib import Path
 
@@ -20,32 +21,39 @@ from quorum.reranking.strategies import DEFAULT_TOP_NS, PLANNED_KS
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("files", nargs="+", type=Path, metavar="FILE", help="sample files, folders, or - for stdin")
-    parser.add_argument(
-        "-o", "--output", type=Path, metavar="DIR", help="folder for plan.json, plan.md and frontier.svg"
-    )
+    parser.add_argument("-o", "--output", type=Path, metavar="DIR", help="folder for serve.yaml, the plans and a chart")
     parser.add_argument("--json", action="store_true", help="print plan.json instead of the table")
     parser.add_argument("--all", action="store_true", help="print every plan, not only the best ones by cost")
     group = parser.add_argument_group("planning")
-    group.add_argument("--target", type=risk, metavar="A", help="accuracy to reach, such as 0.7")
     group.add_argument(
-        "--confidence", type=risk, default=0.95, metavar="C", help="confidence of reaching it (default: 0.95)"
+        "--target", type=risk, metavar="A", help="accuracy to reach, such as 0.7 (default: that of the full vote)"
+    )
+    group.add_argument("--budget", type=positive, metavar="TOKENS", help="mean tokens per problem that a plan may take")
+    group.add_argument(
+        "--confidence", type=risk, default=0.95, metavar="C", help="confidence of reaching the target (default: 0.95)"
     )
     group.add_argument(
         "--problems", type=positive, metavar="M", help="problems in the next run (default: as many as in the files)"
     )
     group.add_argument(
-        "--n", type=positive, nargs="+", metavar="N", help="numbers of samples to consider (default: about 16 of them)"
+        "--n", type=positive, nargs="+", metavar="N", help="numbers of samples to consider (default: about 20 of them)"
     )
     add_estimate_arguments(group, ks=PLANNED_KS, top_ns=DEFAULT_TOP_NS)
     group.add_argument(
         "--stop",
         nargs="*",
         metavar="RULE",
-        help="stopping rules to consider (default: lossless anytime:0.05 budget:0.05); --stop alone for none",
+        help="stopping rules to consider (default: lossless anytime:0.05 budget:0.05 race); --stop alone for none",
     )
+    group.add_argument("--no-reranker", action="store_true", help="do not try a reranker that learns from the samples")
+    models = parser.add_argument_group("models for serve.yaml")
+    models.add_argument(
+        "--generator", metavar="MODEL", help="that wrote the samples (default: as `quorum sample` recorded)"
+    )
+    models.add_argument("--evaluator", metavar="MODEL", help="that scored them")
     rates = parser.add_argument_group("prices per million tokens, in any currency, and speeds in tokens per second")
     rates.add_argument("--price", type=float, metavar="P", help="price of generated tokens")
-    rates.add_argument("--prompt-price", type=float, metavar="P", help="price of the problem's tokens, paid once")
+    rates.add_argument("--prompt-price", type=float, metavar="P", help="price of prompt tokens, paid for every sample")
     rates.add_argument("--evaluator-price", type=float, metavar="P", help="price of tokens that the evaluator reads")
     rates.add_argument("--speed", type=float, metavar="R", help="speed of the generator, over all parallel requests")
     rates.add_argument("--evaluator-speed", type=float, metavar="R", help="speed of the evaluator; needs --speed")
@@ -60,8 +68,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
-    from quorum.api.planning import NAMES, plan
+    from quorum.api.planning import CONFIG, NAMES, plan
     from quorum.reranking.planning.document import plan_markdown
+    from quorum.reranking.planning.serve_config import missing
 
     if args.output is not None:
         check_folder(args.output)
@@ -71,12 +80,16 @@ def run(args: argparse.Namespace) -> int:
     found = plan(
         files,
         target=args.target,
+        budget=args.budget,
         confidence=args.confidence,
         problems=args.problems,
         n=args.n,
         k=args.k,
         top_n=args.top_n,
         stop=args.stop,
+        reranker=not args.no_reranker,
+        generator=args.generator,
+        evaluator=args.evaluator,
         price=args.price,
         prompt_price=args.prompt_price,
         evaluator_price=args.evaluator_price,
@@ -87,9 +100,11 @@ def run(args: argparse.Namespace) -> int:
         progress=not args.quiet,
         **sample_options(args),
     )
-    if args.output is not None:
-        found.save(args.output)
+    names = [] if args.output is None else found.save(args.output)
     print(found.to_json() if args.json else plan_markdown(found, everything=args.all), end="", flush=True)
-    if args.output is not None and not args.quiet:
-        print(f"wrote plan.json, plan.md and frontier.svg to {args.output}", file=sys.stderr)
+    if names and not args.quiet:
+        print(f"wrote {', '.join(names)} to {args.output}", file=sys.stderr)
+    if CONFIG in names and found.chosen is not None and not args.quiet:
+        command = shlex.join(["quorum", "serve", "--config", str(args.output / CONFIG)])
+        print(*missing(found.chosen, found.source), f"Run the plan: {command}", sep="\n", file=sys.stderr)
     return 0

@@ -2,11 +2,10 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal, Protocol, runtime_checkable
+from typing import Any, Literal, Protocol
 
 from quorum.errors import InputError
 from quorum.models.slots import Slots
-from quorum.types import Candidate
 
 FinishReason = Literal["stop", "length", "error", "cancelled"]
 MAX_TOKENS = 512  # of a plain text
@@ -178,25 +177,4 @@ class Evaluator(Protocol):
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         """P(correct) in [0, 1] of each solution; None if it cannot be scored, for example because it is too long."""
-        ...
-
-
-@runtime_checkable
-class AnswerEvaluator(Evaluator, Protocol):
-    """Compares all solutions of a problem, and gives each the probability that its answer is right."""
-
-    def candidate_scores(
-        self, problem: str, candidates: Sequence[Candidate], labels: Sequence[int | None]
-    ) -> list[float | None]:
-        """The probability of each candidate's answer; None without an answer.
-
-        Args:
-            problem: the question.
-            candidates: all solutions.
-            labels: a cluster number per candidate, counted from 0; None for no answer.
-        """
-        ...
-
-    def explain(self, problem: str, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> str | None:
-        """One sentence on why the most probable answer was preferred to the next; None without two answers."""
         ...

@@ -105,9 +105,7 @@ def count_tokens(problems: Sequence[GradedProblem]) -> TokenCounts:
     lengths = [np.array([c.num_tokens or 0 for c in p.candidates], dtype=np.float64) for p in problems]
     is_estimated = any(c.num_tokens is None for p in problems for c in p.candidates)
     for problem, own in zip(problems, lengths, strict=True) if is_estimated else ():
-        num_chars = getattr(problem, "num_chars", ()) or [
-            len(c.reasoning) + len(c.generation) for c in problem.candidates
-        ]
+        num_chars = problem.num_chars or [len(c.reasoning) + len(c.generation) for c in problem.candidates]
         own += (own == 0) * np.array(num_chars) / CHARACTERS_PER_TOKEN
     known = np.concatenate([own[own > 0] for own in lengths])
     if not len(known):

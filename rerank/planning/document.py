@@ -1,13 +1,21 @@
 """The output of `quorum plan`: JSON, Markdown and a chart."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import Any
 
 from quorum.charts import GREY, Line, line_chart, linear_axis, standalone
-from quorum.reranking.naming import aligned_table, colour, counted, interval, percent, points, stem
-from quorum.reranking.planning.plans import Plan, cheapest, frontier, future_interval, problems_to_confirm
+from quorum.reranking.formatting import aligned_table, counted, interval, percent, points
+from quorum.reranking.naming import RERANKER, colour, stem
+from quorum.reranking.planning.picking import Goal, HeldOut, Picker
+from quorum.reranking.planning.plans import Plan, frontier, full_vote, future_interval, problems_to_confirm
 from quorum.reranking.planning.power import Power
+from quorum.reranking.planning.savings import RACE_COLOUR
+
+RACE_CAVEAT = (
+    "A race has no guarantee, favours short solutions, and depends on timing; the replay assumes that every sample is "
+    "generated at the same speed."
+)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -20,6 +28,8 @@ class PlanDocument:
         confidence: of reaching the target.
         future_problems: number of problems in the next run.
         notes: what to know before trusting the numbers.
+        budget: mean tokens per problem that a plan may take; None if there is no limit.
+        held_out: what `chosen` is worth on problems that did not choose it.
     """
 
     plans: tuple[Plan, ...]
@@ -29,6 +39,8 @@ class PlanDocument:
     confidence: float
     future_problems: int
     notes: tuple[str, ...]
+    budget: float | None = None
+    held_out: HeldOut | None = None
 
     @property
     def frontier(self) -> list[Plan]:
@@ -36,8 +48,8 @@ class PlanDocument:
 
     @property
     def chosen(self) -> Plan | None:
-        """The cheapest plan that reaches the target."""
-        return None if self.target is None else cheapest(self.plans, self.target)
+        """The plan for the target or the budget, or else the cheapest that matches the full vote; see `Goal`."""
+        return Picker(self.plans, Goal(self.target, self.budget)).pick()
 
     def as_dict(self) -> dict[str, Any]:
         """The content of plan.json."""
@@ -46,8 +58,11 @@ class PlanDocument:
         return {
             "num_problems": self.num_problems,
             "target": self.target,
+            "budget": self.budget,
             "confidence": self.confidence,
             "cheapest": None if chosen is None else chosen.name,
+            "full_vote": full_vote(self.plans).name,
+            "held_out": None if self.held_out is None else asdict(self.held_out),
             "future_problems": self.future_problems,
             "plans": [self._plan_dict(plan, plan.name in on_frontier) for plan in self.plans],
             "comparisons": [{name: getattr(power, name) for name in Power.__slots__} for power in self.powers],
@@ -63,15 +78,21 @@ class PlanDocument:
 
 def plan_markdown(document: PlanDocument, *, everything: bool = False) -> str:
     """The recommended plan, the best plans by cost (or all plans), and how much data comparisons need."""
-    shown = sorted(document.plans, key=lambda plan: plan.price) if everything else document.frontier
+    best = dict.fromkeys(filter(None, (*document.frontier, document.chosen, full_vote(document.plans))))
+    shown = sorted(document.plans if everything else best, key=lambda plan: plan.price)
     parts = [
         _recommendation(document),
-        "All plans, cheapest first:" if everything else "Each of these plans is more accurate than every cheaper one:",
+        *_judgement(document),
+        "All plans, cheapest first:"
+        if everything
+        else "The pick, the full vote, and each plan that beats all cheaper ones:",
         _table(shown, document),
         f"Based on {counted(document.num_problems, 'problem')}. `at least` holds for all plans at once with "
         f"{100 * document.confidence:g}% confidence. `next run` is the accuracy to expect on "
         f"{counted(document.future_problems, 'other problem')} (95%). Samples and tokens are averages per "
-        "problem.",
+        "problem."
+        + " `wait` is the time until the answer, as a multiple of the full vote's."
+        * (shown[0].wait is not None),
         *_power(document.powers),
         *(f"> **Note.** {note}" for note in document.notes),
     ]
@@ -85,6 +106,11 @@ def plan_svg(document: PlanDocument) -> str:
     best_points = [(scale * plan.price, plan.accuracy) for plan in best]
     lines = [Line("best plans", best_points, GREY, is_dashed=True, band=[(plan.low, plan.high) for plan in best])]
     fixed = sorted((plan for plan in document.plans if plan.stop is None), key=lambda plan: plan.price)
+    if reranked := [(scale * plan.price, plan.accuracy) for plan in fixed if plan.uses_reranker]:
+        lines.append(Line(stem(RERANKER), reranked, colour(RERANKER)))
+    if races := frontier([plan for plan in document.plans if plan.is_race]):
+        lines.append(Line("best races", [(scale * plan.price, plan.accuracy) for plan in races], RACE_COLOUR))
+    fixed = [plan for plan in fixed if not plan.uses_reranker]
     for strategy in dict.fromkeys(plan.strategy for plan in fixed):
         k = max((plan.k for plan in fixed if plan.strategy == strategy and plan.k is not None), default=None)
         points = [(scale * plan.price, plan.accuracy) for plan in fixed if (plan.strategy, plan.k) == (strategy, k)]
@@ -102,10 +128,24 @@ def plan_svg(document: PlanDocument) -> str:
 
 
 def _recommendation(document: PlanDocument) -> str:
-    best = document.frontier[-1]
+    best, plan, vote = document.frontier[-1], document.chosen, full_vote(document.plans)
+    if plan is None and document.budget is not None:
+        fewest = min(one.total_tokens or 0.0 for one in document.plans)
+        if fewest > document.budget:
+            return f"No plan fits {document.budget:,.0f} tokens per problem. The cheapest takes {fewest:,.0f}."
+        best = frontier([one for one in document.plans if (one.total_tokens or 0.0) <= document.budget])[-1]
     if document.target is None:
-        return f"Most accurate plan: {best.name}, {percent(best.accuracy)}% for {_price(best)}."
-    target, plan = f"{100 * document.target:g}%", document.chosen
+        assert plan is not None  # the vote matches itself
+        if document.budget is not None:
+            within = f"within {document.budget:,.0f} tokens"
+            return f"Most accurate plan {within}: {plan.name}, {percent(plan.accuracy)}% for {_price(plan)}."
+        if plan is vote:
+            return f"No cheaper plan matches the full vote: {vote.name}, {percent(vote.accuracy)}% for {_price(vote)}."
+        return (
+            f"Cheapest plan that matches the full vote: {plan.name}, {percent(plan.accuracy)}% for {_price(plan)}. "
+            f"{vote.name} reaches {percent(vote.accuracy)}% for {_price(vote)}."
+        )
+    target = f"{100 * document.target:g}%"
     if plan is not None:
         return (
             f"Cheapest plan for {target}: {plan.name}, for {_price(plan)}. "
@@ -121,17 +161,35 @@ def _recommendation(document: PlanDocument) -> str:
     )
 
 
+def _judgement(document: PlanDocument) -> list[str]:
+    found, plan = document.held_out, document.chosen
+    if found is None or plan is None:
+        return []
+    wait = "" if found.wait is None else f" and {found.wait:.1f} times its waiting time"
+    text = (
+        f"On problems that did not choose it, such a pick takes {100 * found.price:.0f}% of the full vote's "
+        f"{_unit(plan)}{wait}, and changes accuracy by {points(found.difference)} points (95% CI "
+        f"{points(found.low)} to {points(found.high)})."
+    )
+    return [text + f" {RACE_CAVEAT}" * plan.is_race]
+
+
 def _table(plans: Sequence[Plan], document: PlanDocument) -> str:
     head = ["plan", "accuracy", "95% CI", "at least", "next run", "samples"]
     has_seconds, has_cost = plans[0].seconds is not None, plans[0].cost is not None
-    head += ["scored"] if plans[0].tokens is None else ["tokens", "evaluator tokens"]
+    head += ["scored"] if plans[0].tokens is None else ["tokens", "prompt tokens", "evaluator tokens", "wait"]
     head += ["seconds"] * has_seconds + ["cost per 1,000 problems"] * has_cost
     rows = []
     for plan in plans:
         row = [plan.name, f"{percent(plan.accuracy)}%", interval(plan.low, plan.high), f"{percent(plan.lower)}%"]
         row += [interval(*future_interval(plan, document.future_problems)), f"{plan.samples:.1f}"]
-        in_tokens = [f"{tokens:,.0f}" for tokens in (plan.tokens, plan.evaluator_tokens) if tokens is not None]
+        in_tokens = [
+            f"{tokens:,.0f}"
+            for tokens in (plan.tokens, plan.prompt_tokens, plan.evaluator_tokens)
+            if tokens is not None
+        ]
         row += in_tokens or [f"{plan.samples_scored:.1f}"]
+        row += [f"{plan.wait:.1f}x"] if plan.wait is not None else []
         row += [f"{plan.seconds:.3g}"] if plan.seconds is not None else []
         row += [f"{1000 * plan.cost:.3g}"] if plan.cost is not None else []
         rows.append(row)

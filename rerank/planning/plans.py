@@ -1,7 +1,4 @@
-"""Plans: strategies with a number of samples and perhaps a stopping rule, with their accuracy and cost.
-
-The accuracy with n samples is averaged over subsets of n of the existing samples (`estimators/`), which is unbiased
-for similar problems. Nothing is extrapolated: how accurate more samples would be is not in the data.
+"""A plan: a way to choose an answer, with a number of samples and perhaps a stopping rule; its accuracy and cost.
 
 Shapes: P problems, M plans.
 """
@@ -9,26 +6,15 @@ Shapes: P problems, M plans.
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from math import ceil, hypot
-from typing import TypedDict
 
 import numpy as np
 
-from quorum.errors import InputError
-from quorum.reranking.estimators.estimates import estimate, parameter_grid
 from quorum.reranking.estimators.intervals import intervals, wilson_interval
-from quorum.reranking.grading import GradedProblem, has_scores
-from quorum.reranking.naming import title
+from quorum.reranking.naming import RERANKER, title
 from quorum.reranking.planning.bounds import simultaneous_lower
-from quorum.reranking.planning.costs import Rates, TokenCounts, count_tokens, samples_to_score
-from quorum.reranking.stopping.replay import replay
-from quorum.reranking.stopping.rules import StopRule, parse_rule, settling_strategies
-from quorum.reranking.strategies import DEFAULT_TOP_NS, PLANNED_KS, STRATEGIES
+from quorum.reranking.stopping.rules import parse_rule
+from quorum.reranking.strategies import VOTE
 from quorum.types import FloatArray
-
-STOP_RULES = ("lossless", "anytime:0.05", "budget:0.05")
-MIN_BUDGET_TO_STOP = 4  # with fewer samples, hardly any rule can stop early
-NUM_ORDERS = 4
-NO_RATES = Rates()
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -39,10 +25,13 @@ class Plan:
         n: samples per problem; the maximum if there is a stopping rule.
         k: K or TopN of the strategy; None without a parameter.
         stop: the stopping rule; None to always draw n samples.
+        uses_reranker: whether the evaluator is a reranker that learns from the samples; it is cross-validated.
         values: (P,) probability that the answer is correct.
-        estimator: as in `Estimate`, or "replay" with a stopping rule.
-        samples, samples_scored: samples drawn, and scored by the evaluator; means per problem.
-        tokens, evaluator_tokens: means per problem; None if samples have neither token counts nor texts.
+        estimator: as in `Estimate`, "replay" with a stopping rule, or "cross-validated" for a reranker without one.
+        samples, samples_scored: samples started, and scored by the evaluator; means per problem.
+        tokens, prompt_tokens, evaluator_tokens: generated, read by the generator, and read by the evaluator; means per
+            problem. None if samples have neither token counts nor texts.
+        wait: the mean time until the answer, as a multiple of that of the full vote; None without tokens.
         seconds, cost: per problem; None without rates or tokens.
         standard_error: of the accuracy.
         low, high: 95% interval of the accuracy, over problems.
@@ -53,12 +42,15 @@ class Plan:
     n: int
     k: int | None = None
     stop: str | None = None
+    uses_reranker: bool = False
     values: FloatArray
     estimator: str
     samples: float
     samples_scored: float
     tokens: float | None = None
+    prompt_tokens: float | None = None
     evaluator_tokens: float | None = None
+    wait: float | None = None
     seconds: float | None = None
     cost: float | None = None
     standard_error: float = 0.0
@@ -68,7 +60,17 @@ class Plan:
 
     @property
     def name(self) -> str:
-        return title(self.strategy, self.n, self.k) + (f" {self.stop}" if self.stop else "")
+        name = title(RERANKER, self.n) if self.uses_reranker else title(self.strategy, self.n, self.k)
+        return f"{name} {self.stop}" if self.stop else name
+
+    @property
+    def is_race(self) -> bool:
+        return self.stop is not None and parse_rule(self.stop).is_race
+
+    @property
+    def total_tokens(self) -> float | None:
+        """Generated and read, by generator and evaluator."""
+        return None if self.tokens is None else self.tokens + (self.prompt_tokens or 0) + (self.evaluator_tokens or 0)
 
     @property
     def accuracy(self) -> float:
@@ -81,49 +83,7 @@ class Plan:
             return self.cost
         if self.seconds is not None:
             return self.seconds
-        if self.tokens is None or self.evaluator_tokens is None:
-            return self.samples + self.samples_scored
-        return self.tokens + self.evaluator_tokens
-
-
-def make_plans(
-    problems: Sequence[GradedProblem],
-    *,
-    rates: Rates = NO_RATES,
-    sizes: Sequence[int] | None = None,
-    ks: Sequence[int] = PLANNED_KS,
-    top_ns: Sequence[int] = DEFAULT_TOP_NS,
-    stops: Sequence[str] = STOP_RULES,
-    confidence: float = 0.95,
-    seed: int = 0,
-) -> list[Plan]:
-    """All plans that can be evaluated with the samples.
-
-    Args:
-        sizes: numbers of samples; None for up to 17 of those that every problem has, including half of the largest.
-        ks, top_ns: parameters of the strategies.
-        stops: stopping rules to try.
-        confidence: of `Plan.lower`.
-
-    Raises:
-        InputError: there is no problem, or some problem has too few samples for `sizes`.
-    """
-    if not problems:
-        raise InputError("there are no problems to plan from.")
-    fewest = min(len(problem.candidates) for problem in problems)
-    grid = sorted({*parameter_grid(fewest), max(1, fewest // 2)} if sizes is None else set(sizes))
-    if grid[-1] > fewest or grid[0] < 1:
-        raise InputError(
-            f"the number of samples must be between 1 and {fewest}, which every problem has; got "
-            f"{grid[-1] if grid[-1] > fewest else grid[0]}. To plan for more, draw more samples first."
-        )
-    counts = count_tokens(problems)
-    budgets = [n for n in grid if n >= MIN_BUDGET_TO_STOP][-1:] if len(grid) < 3 else _budgets(grid)
-    plans = [
-        *_fixed(problems, grid, counts, rates, ks=ks, top_ns=top_ns, seed=seed),
-        *_stopping(problems, budgets, [parse_rule(text) for text in stops], counts, rates, seed=seed),
-    ]
-    return with_bounds(plans, confidence=confidence, seed=seed)
+        return self.samples + self.samples_scored if self.total_tokens is None else self.total_tokens
 
 
 def with_bounds(plans: Sequence[Plan], *, confidence: float, seed: int) -> list[Plan]:
@@ -140,6 +100,11 @@ def with_bounds(plans: Sequence[Plan], *, confidence: float, seed: int) -> list[
         replace(plan, standard_error=float(error), low=span.low, high=span.high, lower=float(lower))
         for plan, error, span, lower in zip(plans, errors_M, intervals(values_PM, seed=seed), lower_M, strict=True)
     ]
+
+
+def full_vote(plans: Sequence[Plan]) -> Plan:
+    """The majority vote over the most samples."""
+    return max((plan for plan in plans if plan.strategy == VOTE and plan.stop is None), key=lambda plan: plan.n)
 
 
 def future_interval(plan: Plan, num_problems: int) -> tuple[float, float]:
@@ -168,18 +133,6 @@ def frontier(plans: Sequence[Plan]) -> list[Plan]:
     return best
 
 
-def cheapest(plans: Sequence[Plan], target: float) -> Plan | None:
-    """The cheapest plan whose lower bound reaches the target accuracy; None if there is none.
-
-    Raises:
-        InputError: the target is not a fraction.
-    """
-    if not 0 < target < 1:
-        raise InputError(f"the target must be between 0 and 1; got {target:g}. Write 70% as 0.7.")
-    reaching = [plan for plan in plans if plan.lower >= target]
-    return min(reaching, key=lambda plan: (plan.price, -plan.accuracy), default=None)
-
-
 def problems_to_confirm(plan: Plan, target: float) -> int | None:
     """The number of problems at which the lower bound would reach the target, if the measured accuracy is right.
 
@@ -188,107 +141,3 @@ def problems_to_confirm(plan: Plan, target: float) -> int | None:
     if plan.accuracy <= target:
         return None
     return ceil(len(plan.values) * ((plan.accuracy - plan.lower) / (plan.accuracy - target)) ** 2)
-
-
-class _Costs(TypedDict):
-    """The fields of a plan that follow from the samples that are drawn and scored."""
-
-    samples: float
-    samples_scored: float
-    tokens: float | None
-    evaluator_tokens: float | None
-    seconds: float | None
-    cost: float | None
-
-
-def _costs(samples_P: FloatArray, scored_P: FloatArray, counts: TokenCounts, rates: Rates) -> _Costs:
-    generated = scored = seconds = cost = None
-    if rates.free_scores:
-        scored_P = np.zeros_like(scored_P)
-    if counts.sample is not None:
-        generated = float((samples_P * counts.sample).mean())
-        scored = float((scored_P * counts.sample + (scored_P > 0) * counts.problem).mean())
-        seconds = rates.seconds(generated=generated, scored=scored)
-        cost = rates.cost(prompt=float(counts.problem.mean()), generated=generated, scored=scored)
-    return _Costs(
-        samples=float(samples_P.mean()),
-        samples_scored=float(scored_P.mean()),
-        tokens=generated,
-        evaluator_tokens=scored,
-        seconds=seconds,
-        cost=cost,
-    )
-
-
-def _fixed(
-    problems: Sequence[GradedProblem],
-    grid: Sequence[int],
-    counts: TokenCounts,
-    rates: Rates,
-    *,
-    ks: Sequence[int],
-    top_ns: Sequence[int],
-    seed: int,
-) -> list[Plan]:
-    """The plans without a stopping rule."""
-    fewest = min(len(problem.candidates) for problem in problems)
-    ks, top_ns = sorted({min(k, fewest) for k in ks}), sorted({min(n, fewest) for n in top_ns})
-    scored = samples_to_score(problems, grid, ks, num_orders=NUM_ORDERS, seed=seed) if has_scores(problems) else {}
-    plans = []
-    for e in estimate(problems, sample_sizes=grid, ks=ks, top_ns=top_ns, seed=seed):
-        # With K or TopN >= n, this is the same as the strategy without a parameter
-        if e.name not in STRATEGIES or e.name == "first" or (e.k is not None and e.k >= e.n):
-            continue
-        strategy = STRATEGIES[e.name]
-        scored_P = np.zeros(len(problems))
-        if strategy.needs_scores:
-            scored_P = scored[e.k if strategy.parameter == "k" else None][grid.index(e.n)]
-        plans.append(
-            Plan(
-                strategy=e.name,
-                n=e.n,
-                k=e.k,
-                values=e.values,
-                estimator=e.estimator,
-                standard_error=e.standard_error,
-                **_costs(np.full(len(problems), float(e.n)), scored_P, counts, rates),
-            )
-        )
-    return plans
-
-
-def _budgets(grid: Sequence[int]) -> list[int]:
-    """The budgets to replay stopping rules with: the largest number of samples, half of it and a quarter of it."""
-    near = {min(grid, key=lambda n: abs(n - grid[-1] / part)) for part in (1, 2, 4)}
-    return sorted(n for n in near if n >= MIN_BUDGET_TO_STOP)
-
-
-def _stopping(
-    problems: Sequence[GradedProblem],
-    budgets: Sequence[int],
-    rules: Sequence[StopRule],
-    counts: TokenCounts,
-    rates: Rates,
-    *,
-    seed: int,
-) -> list[Plan]:
-    """The plans with a stopping rule, replayed on the samples."""
-    plans = []
-    for strategy in settling_strategies() if rules else ():
-        needs_scores = STRATEGIES[strategy].needs_scores
-        if needs_scores and not has_scores(problems):
-            continue
-        for budget in budgets:
-            for found in replay(problems, rules, strategy=strategy, budget=budget, num_orders=NUM_ORDERS, seed=seed):
-                scored_P = found.answered.mean(axis=1) if needs_scores else np.zeros(len(problems))
-                plans.append(
-                    Plan(
-                        strategy=strategy,
-                        n=budget,
-                        stop=str(found.rule),
-                        values=found.correct.mean(axis=1),
-                        estimator="replay",
-                        **_costs(found.used.mean(axis=1), scored_P, counts, rates),
-                    )
-                )
-    return plans

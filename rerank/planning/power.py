@@ -9,8 +9,8 @@ import numpy as np
 
 from quorum.reranking.estimators.intervals import compare, holm, verdict
 from quorum.reranking.grading import GradedProblem
-from quorum.reranking.planning.plans import NUM_ORDERS, Plan
-from quorum.reranking.stopping.replay import random_orders
+from quorum.reranking.planning.plans import Plan
+from quorum.reranking.stopping.replay import DEFAULT_ORDERS, random_orders
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, VOTE, build_clusters, by_index, choose
 from quorum.types import FloatArray
 
@@ -75,7 +75,7 @@ def powers(problems: Sequence[GradedProblem], plans: Sequence[Plan], *, seed: in
         num_problems = len(a.values)
         variance = float((a.values - b.values).var())
         difference = one.difference if abs(one.difference) > ROUNDING else 0.0
-        between = None if b is half else share
+        between = None if b is half or a.uses_reranker else share
         results.append(
             Power(
                 a=a.name,
@@ -111,7 +111,7 @@ def _between(problems: Sequence[GradedProblem], plans: Sequence[Plan], n: int, *
     parts = [
         [_differences(problem, part.tolist(), plans) for part in (order[:half], order[half : 2 * half])]
         for problem in problems
-        for order in random_orders(problem, NUM_ORDERS, seed)
+        for order in random_orders(problem, DEFAULT_ORDERS, seed)
     ]
     return [_covariance_share(pairs) for pairs in np.array(parts).transpose(2, 0, 1)]
 

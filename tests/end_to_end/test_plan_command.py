@@ -49,7 +49,7 @@ def test_a_plan_is_printed_and_written(samples: Path, tmp_path: Path, capsys: py
 
 
 def test_price_of_the_evaluator_alone(samples: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    options = ["--json", "--quiet", "--workers", "1", "--k", "2", "--top-n", "2"]
+    options = ["--json", "--quiet", "--workers", "1", "--no-reranker", "--n", "6", "--stop"]
     assert main(["plan", str(samples), "--price", "0", "--evaluator-price", "5", *options]) == 0
     by_name = {plan["name"]: plan for plan in json.loads(capsys.readouterr().out)["plans"]}
     assert by_name["Maj1@6"]["cost"] == 0
@@ -59,7 +59,12 @@ def test_price_of_the_evaluator_alone(samples: Path, capsys: pytest.CaptureFixtu
 
 
 def test_a_probe_that_reads_its_own_generator_is_free(samples: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["plan", str(samples), "--json", "--quiet", "--workers", "1", "--free-scores"]) == 0
+    assert (
+        main(
+            ["plan", str(samples), "--json", "--quiet", "--workers", "1", "--free-scores", "--no-reranker", "--n", "6"]
+        )
+        == 0
+    )
     assert {plan["evaluator_tokens"] for plan in json.loads(capsys.readouterr().out)["plans"]} == {0}
 
 

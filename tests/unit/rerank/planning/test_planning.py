@@ -14,7 +14,9 @@ from quorum.reranking.grading import GradedProblem
 from quorum.reranking.planning.bounds import common_reach, simultaneous_lower
 from quorum.reranking.planning.costs import Rates, count_tokens, samples_to_score
 from quorum.reranking.planning.document import PlanDocument, plan_markdown, plan_svg
-from quorum.reranking.planning.plans import Plan, cheapest, frontier, future_interval, make_plans, problems_to_confirm
+from quorum.reranking.planning.picking import Goal, Picker
+from quorum.reranking.planning.planner import make_plans
+from quorum.reranking.planning.plans import Plan, frontier, future_interval, problems_to_confirm
 from quorum.reranking.planning.power import powers
 from quorum.types import Candidate, Problem
 
@@ -44,6 +46,10 @@ def some_problems(num_each: int = 10, *, scored: bool = False) -> list[GradedPro
     return [problem(f"{name}-{i}", labels, scored=scored) for i in range(num_each) for name, labels in kinds.items()]
 
 
+def cheapest(plans, target):
+    return Picker(plans, Goal(target)).pick()
+
+
 def by_name(plans: list[Plan]) -> dict[str, Plan]:
     return {plan.name: plan for plan in plans}
 
@@ -55,7 +61,7 @@ def test_plans_have_the_accuracy_of_the_estimators_and_a_cost() -> None:
     assert one.accuracy == pytest.approx((1 + 1 / 2 + 1 / 6) / 3)
     assert vote.accuracy == pytest.approx(2 / 3)
     assert (vote.tokens, vote.samples, vote.evaluator_tokens) == (60, 6, 0)
-    assert vote.cost == pytest.approx((60 * 2 + 20 * 1) / 1e6)
+    assert vote.cost == pytest.approx((60 * 2 + 6 * 20 * 1) / 1e6)
     assert vote.seconds == pytest.approx(3.0)
     early = plans["Maj1@6 lossless"]
     assert early.accuracy == vote.accuracy

@@ -1,0 +1,236 @@
+"""Make all plans that can be evaluated with some samples.
+
+The accuracy with n samples is averaged over subsets of n of the existing samples (`estimators/`), which is unbiased
+for similar problems. Stopping rules are replayed. Nothing is extrapolated: how accurate more samples would be is not
+in the data.
+
+Shapes: P problems, O orders.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache, partial
+from math import ceil
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from quorum.errors import InputError
+from quorum.reranking.estimators.estimates import estimate, parameter_grid, sample_size_grid
+from quorum.reranking.grading import GradedProblem, has_scores
+from quorum.reranking.planning.costs import Rates, count_tokens, samples_to_score
+from quorum.reranking.planning.plans import Plan, with_bounds
+from quorum.reranking.stopping.race import DEFAULT_SLOTS
+from quorum.reranking.stopping.replay import DEFAULT_ORDERS, replay
+from quorum.reranking.stopping.rules import StopRule, Watch, parse_rule, settling_strategies
+from quorum.reranking.stopping.timeline import Games, Spending
+from quorum.reranking.strategies import BEST_OF_N, DEFAULT_TOP_NS, PLANNED_KS, STRATEGIES, VOTE, WEIGHTED_VOTE
+from quorum.types import FloatArray
+
+if TYPE_CHECKING:
+    from quorum.reranking.learned.cross_validation import CrossValidation
+
+ALL_RACES = "race"  # among the rules to try: races with every lead in LEADS
+STOP_RULES = ("lossless", "anytime:0.05", "budget:0.05", ALL_RACES)
+LEADS = (2.5, 3.0, 4.0, 6.0)  # with 2, two samples that agree end a race; on held-out problems, that loses
+MIN_BUDGET_TO_STOP = 4  # with fewer samples, hardly any rule can stop early
+MIN_BUDGET_TO_RACE = 8
+NUM_GAMES, MAX_ORDERS = 3200, 32  # of a race; the noise of its accuracy is then about 0.3 points
+NO_RATES = Rates()
+
+
+def make_plans(
+    problems: Sequence[GradedProblem],
+    *,
+    rates: Rates = NO_RATES,
+    sizes: Sequence[int] | None = None,
+    ks: Sequence[int] = PLANNED_KS,
+    top_ns: Sequence[int] = DEFAULT_TOP_NS,
+    stops: Sequence[str] = STOP_RULES,
+    reranker: "CrossValidation | None" = None,
+    confidence: float = 0.95,
+    seed: int = 0,
+) -> list[Plan]:
+    """All plans that can be evaluated with the samples.
+
+    Args:
+        sizes: numbers of samples; None for about 20 of those that every problem has.
+        ks, top_ns: parameters of the strategies.
+        stops: stopping rules to try. `race` stands for several leads, each with the fewest slots with which it waits no
+            longer than the full vote.
+        reranker: cross-validated on these problems, and at these sizes.
+        confidence: of `Plan.lower`.
+
+    Raises:
+        InputError: there is no problem, or some problem has too few samples for `sizes`.
+    """
+    if not problems:
+        raise InputError("there are no problems to plan from.")
+    fewest = min(len(problem.candidates) for problem in problems)
+    grid = sorted(
+        {*parameter_grid(fewest), max(1, fewest // 2), *sample_size_grid(problems)} if sizes is None else set(sizes)
+    )
+    if grid[-1] > fewest or grid[0] < 1:
+        raise InputError(
+            f"the number of samples must be between 1 and {fewest}, which every problem has; got "
+            f"{grid[-1] if grid[-1] > fewest else grid[0]}. To plan for more, draw more samples first."
+        )
+    rules = [parse_rule(text) for text in dict.fromkeys(stops) if text != ALL_RACES]
+    planner = _Planner(problems, rates, reranker, most=grid[-1], seed=seed)
+    plans = list(planner.fixed(grid, ks=[min(k, fewest) for k in ks], top_ns=[min(n, fewest) for n in top_ns]))
+    plans += planner.reranked([plan for plan in plans if plan.strategy == VOTE])
+    for budget in _budgets(grid):
+        plans += planner.in_order(budget, [rule for rule in rules if not rule.is_race])
+        races = [rule for rule in rules if rule.is_race]
+        plans += planner.races(budget, races, LEADS if ALL_RACES in stops and budget >= MIN_BUDGET_TO_RACE else ())
+    return with_bounds(list({plan.name: plan for plan in plans}.values()), confidence=confidence, seed=seed)
+
+
+def _budgets(grid: Sequence[int]) -> list[int]:
+    """The budgets to replay stopping rules with: the largest number of samples, half of it and a quarter of it."""
+    parts = (1,) if len(grid) < 3 else (1, 2, 4)
+    near = {min(grid, key=lambda n: abs(n - grid[-1] / part)) for part in parts}
+    return sorted(n for n in near if n >= MIN_BUDGET_TO_STOP)
+
+
+class _Planner:
+    """Evaluates each kind of plan on the same problems and prices.
+
+    Args:
+        most: the samples of the full vote.
+    """
+
+    def __init__(
+        self,
+        problems: Sequence[GradedProblem],
+        rates: Rates,
+        reranker: "CrossValidation | None",
+        *,
+        most: int,
+        seed: int,
+    ) -> None:
+        self._problems, self._rates, self._reranker, self._seed = problems, rates, reranker, seed
+        self._counts = count_tokens(problems)
+        self._lengths = self._counts.lengths or [np.ones(len(problem.candidates)) for problem in problems]
+        self._games = partial(Games, problems, self._lengths, seed=seed)
+        self._num_orders = min(MAX_ORDERS, ceil(NUM_GAMES / len(problems)))
+        self._waits_N = self._games(budget=most, num_orders=self._num_orders).vote_waits
+
+    def fixed(self, grid: Sequence[int], *, ks: Sequence[int], top_ns: Sequence[int]) -> Iterator[Plan]:
+        """Each strategy without a stopping rule."""
+        problems, ks = self._problems, sorted(set(ks))
+        scored = {}
+        if has_scores(problems):
+            scored = samples_to_score(problems, grid, ks, num_orders=DEFAULT_ORDERS, seed=self._seed)
+        for e in estimate(problems, sample_sizes=grid, ks=ks, top_ns=sorted(set(top_ns)), seed=self._seed):
+            # With K or TopN >= n, this is the same as the strategy without a parameter
+            if e.name not in STRATEGIES or e.name == "first" or (e.k is not None and e.k >= e.n):
+                continue
+            strategy, scored_P = STRATEGIES[e.name], np.zeros(len(problems))
+            if strategy.needs_scores:
+                scored_P = scored[e.k if strategy.parameter == "k" else None][grid.index(e.n)]
+            costs = self._costs(self._side_by_side(e.n, scored_P), is_scored=strategy.needs_scores)
+            found = {"values": e.values, "estimator": e.estimator, "standard_error": e.standard_error}
+            yield Plan(strategy=e.name, n=e.n, k=e.k, **found, **costs)
+
+    def reranked(self, votes: Sequence[Plan]) -> Iterator[Plan]:
+        """The reranker instead of each vote whose size it was measured at. It sees each subset of the samples alone."""
+        for vote in votes:
+            if self._reranker is None or vote.n == 1 or vote.n not in self._reranker.data.sizes:
+                continue
+            values_P = self._reranker.accuracy(vote.n, vote.values)
+            costs = self._costs(self._side_by_side(vote.n, np.zeros(len(values_P))), is_scored=False)
+            yield Plan(
+                strategy=BEST_OF_N,
+                n=vote.n,
+                uses_reranker=True,
+                values=values_P,
+                estimator="cross-validated",
+                **costs,
+            )
+
+    def in_order(self, budget: int, rules: Sequence[StopRule]) -> Iterator[Plan]:
+        """Rules that count the samples in their own order. Those that the solver does not take draw one at a time."""
+        games = self._games(budget=budget, num_orders=DEFAULT_ORDERS)
+        for strategy in self._summing_strategies() if rules else ():
+            is_scored = STRATEGIES[strategy].needs_scores
+            for found in replay(self._problems, rules, strategy=strategy, budget=budget, seed=self._seed):
+                watch = Watch(found.rule, strategy=strategy, budget=budget, scored=is_scored)
+                spent = games.in_order(found.used.ravel(), watch.num_slots if found.rule.is_guaranteed else 1)
+                values_P, costs = found.correct.mean(axis=1), self._costs(spent, is_scored=is_scored)
+                yield Plan(
+                    strategy=strategy, n=budget, stop=str(found.rule), values=values_P, estimator="replay", **costs
+                )
+
+    def races(self, budget: int, rules: Sequence[StopRule], leads: Sequence[float]) -> Iterator[Plan]:
+        """Races with these rules, and with these leads, for each way to weigh the votes."""
+        if self._counts.lengths is None or not (rules or leads):
+            return
+        games = self._games(budget=budget, num_orders=self._num_orders)
+        for strategy, uses_reranker, weights in self._weights():
+            run = cache(partial(games.race, weights=weights))
+            found, slots = list(rules), DEFAULT_SLOTS // 2
+            for lead in leads:
+                slots = self._fewest_slots(partial(run, lead), slots, budget)
+                found.append(StopRule("race", lead, slots))
+            for rule in found:
+                right_PO, spent = run(rule.parameter, rule.slots)
+                is_scored = STRATEGIES[strategy].needs_scores and not uses_reranker
+                yield Plan(
+                    strategy=strategy,
+                    n=budget,
+                    stop=str(rule),
+                    uses_reranker=uses_reranker,
+                    values=right_PO.mean(axis=1),
+                    estimator="replay",
+                    **self._costs(spent, is_scored=is_scored),
+                )
+
+    def _fewest_slots(self, run: Callable[[int], tuple[FloatArray, Spending]], guess: int, budget: int) -> int:
+        """The fewest slots with which a race waits no longer than the full vote. More would waste tokens."""
+
+        def wait(slots: int) -> float:
+            return float(run(slots)[1].wait.mean() / self._waits_N[-1])
+
+        slots = min(guess, budget)
+        while slots < budget and wait(slots) > 1:
+            slots += 1
+        # With one slot less, the wait grows by at least about half of that slot's share
+        while 1 < slots <= guess and wait(slots) * (1 + 0.5 / slots) <= 1 and wait(slots - 1) <= 1:
+            slots -= 1
+        return slots
+
+    def _summing_strategies(self) -> list[str]:
+        return [s for s in settling_strategies() if has_scores(self._problems) or not STRATEGIES[s].needs_scores]
+
+    def _weights(self) -> Iterator[tuple[str, bool, Sequence[FloatArray] | None]]:
+        """Each strategy that a race works with, whether a reranker gives the scores, and the weights of the votes."""
+        for name in self._summing_strategies():
+            vote = STRATEGIES[name].vote
+            yield name, False, [np.array([vote(c.score) for c in problem.candidates]) for problem in self._problems]
+        if self._reranker is not None:
+            yield WEIGHTED_VOTE, True, self._reranker.solution_scores
+
+    def _side_by_side(self, n: int, scored_P: FloatArray) -> Spending:
+        """The mean cost of n samples that start at once."""
+        ones_P1, scored_P1 = np.ones((len(scored_P), 1)), scored_P[:, None]
+        sample_P1 = ones_P1 if self._counts.sample is None else self._counts.sample[:, None]
+        return Spending(n * ones_P1, n * sample_P1, self._waits_N[n - 1] * ones_P1, scored_P1, scored_P1 * sample_P1)
+
+    def _costs(self, spent: Spending, *, is_scored: bool) -> dict[str, Any]:
+        """The fields of a plan that follow from what it spends."""
+        share = float(is_scored and not self._rates.free_scores)
+        costs = {"samples": float(spent.started.mean()), "samples_scored": share * float(spent.scored.mean())}
+        if self._counts.lengths is None:
+            return costs
+        problem_P1 = self._counts.problem[:, None]
+        generated, prompt = float(spent.tokens.mean()), float((spent.started * problem_P1).mean())
+        scored = share * float((spent.scored_tokens + (spent.scored > 0) * problem_P1).mean())
+        return {
+            **costs,
+            "tokens": generated,
+            "prompt_tokens": prompt,
+            "evaluator_tokens": scored,
+            "wait": float(spent.wait.mean() / self._waits_N[-1]),
+            "seconds": self._rates.seconds(generated=generated, scored=scored),
+            "cost": self._rates.cost(prompt=prompt, generated=generated, scored=scored),
+        }
