@@ -7,6 +7,7 @@ const seconds = (s) => (s < 10 ? s.toFixed(1) : Math.round(s)) + " s";
 
 const KINDS = {
   calibrated: "estimated on problems with known answers",
+  uncalibrated: "an estimate that was not checked on samples like these",
   "score share": "this answer's share of the samples, weighted by score; not a probability",
   "vote share": "this answer's share of the samples; not a probability",
 };
@@ -32,11 +33,13 @@ function facts(run) {
   const list = element("dl", { class: "facts" });
   const ahead = margin(run);
   if (confidence !== null) {
-    list.append(fact(kind === "calibrated" ? "Confidence" : kind[0].toUpperCase() + kind.slice(1), percent(confidence), KINDS[kind]));
+    list.append(fact(kind.endsWith("calibrated") ? "Confidence" : kind[0].toUpperCase() + kind.slice(1), percent(confidence), KINDS[kind]));
   }
   if (ahead) list.append(fact("Margin", ...ahead));
-  const read = usage.evaluator_tokens ? usage.evaluator_tokens.toLocaleString("en") + " read by the evaluator" : "no evaluator";
-  list.append(fact("Tokens", usage.completion_tokens.toLocaleString("en"), "generated in " + count(usage.num_samples, "sample") + "; " + read));
+  const tokens = (number) => number.toLocaleString("en");
+  const more = ["generated in " + count(usage.num_samples, "sample") + (usage.num_cancelled ? " and " + usage.num_cancelled + " cancelled" : ""),
+    usage.evaluator_tokens ? tokens(usage.evaluator_tokens) + " read by the evaluator" : "", run.result.models.evaluator ? "" : "no evaluator"];
+  list.append(fact("Tokens", (usage.is_estimated ? "≈ " : "") + tokens(usage.completion_tokens), more.filter(Boolean).join("; ")));
   const total = timings.generate_s + timings.score_s + timings.rerank_s;
   list.append(fact("Time", seconds(total), seconds(timings.generate_s) + " sampling, " + seconds(timings.score_s) + " scoring"));
   return list;
@@ -58,7 +61,8 @@ export function showAnswer(run, explained) {
   }
   if (result.usage.num_samples) card.append(facts(run));
   const evaluator = result.models.evaluator ? " · Evaluator: " + printable(result.models.evaluator) : "";
-  card.append(element("p", { class: "made" }, "Strategy: ", element("code", {}, result.strategy), " · Generator: " + printable(result.models.generator) + evaluator,
+  card.append(element("p", { class: "made" }, ...(run.byReranker ? ["Chosen by the reranker"] : ["Strategy: ", element("code", {}, result.strategy)]),
+    " · Generator: " + printable(result.models.generator) + evaluator,
     ...(result.id ? [" · ", element("a", { href: "#solve/" + encodeURIComponent(result.id) }, "Permalink")] : [])));
   const above = byId("about").dataset.notices || ""; // an answer need not repeat them
   card.append(...result.notes.filter((text) => result.abstained || !above.includes(text)).map(note));
@@ -66,17 +70,22 @@ export function showAnswer(run, explained) {
 }
 
 export function showStrategies(run, explained) {
-  const rows = explained.strategies.map((row) => {
+  const listed = explained.strategies.filter((row) => run.hasScores || !run.byReranker || !row.needs_scores);
+  const isListed = !run.byReranker && listed.some((row) => row.name === run.result.strategy);
+  const chosen = run.chosen && explained.clusters.find((one) => one.cluster === run.chosen.number);
+  const own = chosen && !isListed && { label: run.byReranker ? "Reranker" : run.result.strategy,
+    meaning: run.result.description || "", sample: run.result.sample, answer: chosen.answer };
+  const rows = [...(own ? [own] : []), ...listed].map((row) => {
     const group = row.sample === null ? null : run.groups.get(run.candidates.get(row.sample).cluster);
     const same = group !== null && group === run.chosen;
-    const used = row.name === run.result.strategy;
+    const used = isListed ? row.name === run.result.strategy : row === own;
     const answer = group === null ? element("span", { class: "soft" }, row.needs_scores ? "no scores" : "no answer") : rich(row.answer, explained.formulas);
     return element("tr", used ? { class: "used" } : {},
       element("th", { scope: "row" }, row.label, ...(used ? [" ", element("span", { class: "chip good" }, "used")] : [])),
       element("td", { class: "soft wrap" }, row.meaning),
       element("td", { class: same || group === null ? "wrap" : "wrap differs" }, answer),
       element("td", { class: "number" }, group ? String(run.votes(group)) : ""),
-      element("td", { class: "number" }, group && run.scores(group).length ? decimal(run.sum(group), 2) : ""),
+      element("td", { class: "number" }, group && run.hasScores && run.scores(group).length ? decimal(run.sum(group), 2) : ""),
       element("td", { class: "number" }, row.sample === null ? "" : String(row.sample)));
   });
   byId("strategy-rows").replaceChildren(...rows);

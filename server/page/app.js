@@ -1,7 +1,7 @@
 // The form, the progress of a solve, and navigation between the views.
 import { showAnswer, showStrategies } from "./answer.js";
 import { Clusters } from "./clusters.js";
-import { byId, count, note, printable } from "./dom.js";
+import { byId, count, element, note, printable } from "./dom.js";
 import { showHistory } from "./history.js";
 import { rich } from "./mathematics.js";
 import "./reports.js";
@@ -13,8 +13,7 @@ const EXAMPLES = [
   "Anton starts with 34 robots. Then he finds 21 more. He gives Mei a fifth of the robots he has. If he puts the same number of robots into each of 11 crates, how many robots does each crate hold?",
   "Fiona buys 5 dozen plates that cost $2 each. There is a sale, and everything is 10% off. How many dollars does she spend?",
 ];
-const NUMBERS = ["n", "temperature", "max_tokens", "k", "seed"];
-const TIMEOUT_S = 600; // the longest that a server allows; users can cancel, and see the samples that arrive
+const NUMBERS = ["n", "temperature", "max_tokens", "k", "top_n", "seed"];
 const ANNOUNCE_MS = 1500; // between status updates, for screen readers
 
 let shown = null; // the result on the page: {run, clusters}. It stays while the user looks at the history or reports
@@ -28,18 +27,35 @@ function fail(error) {
   byId("problem").hidden = false;
 }
 
+function standing({ standing: now }) {
+  if (!now || now.answer === null) return "";
+  const votes = (number) => String(Math.round(10 * number) / 10);
+  return "; " + printable(now.answer).slice(0, 80) + " leads by " + votes(now.lead) + " of the " + votes(now.needed) + " votes that end the race";
+}
+
+// One mark for each sample that a stopping rule has started.
+function lanes(run) {
+  byId("lanes").hidden = run.lanes.size === 0;
+  const shownAs = (state) => (state === "running" && !run.isLive ? "cancelled" : state);
+  byId("lanes").replaceChildren(...[...run.lanes].map(([sample, state]) =>
+    element("span", { class: "lane " + shownAs(state), title: "sample " + sample + ": " + shownAs(state) })));
+}
+
 function sentence(run) {
   const num = run.candidates.size + run.numFailed;
   const drawn = num + " of " + count(run.settings.n, "sample");
   const [leader] = run.ordered();
   const leading = leader ? "; " + printable(leader.answer).slice(0, 80) + " leads with " + count(run.votes(leader), "vote") : "";
-  if (run.phase === "sampling") return drawn + leading;
+  if (run.phase === "sampling") return drawn + (run.numRunning ? ", " + run.numRunning + " running" : "") + (standing(run) || leading);
   if (run.phase === "scoring") return "Scoring " + count(run.candidates.size, "sample") + leading;
   if (run.phase === "cancelled") return "Cancelled after " + drawn + leading;
   if (run.phase === "failed") return "Stopped after " + drawn;
   if (!run.candidates.size && !run.numFailed) return "";
   const failed = run.numFailed ? ", " + count(run.numFailed, "sample") + " failed" : "";
-  const early = ["decided", "settled"].includes(run.result.stopped) ? ", stopped early because more samples would not change the answer" : "";
+  const why = run.standing ? "one answer won the race" : "more samples would not change the answer";
+  const numCancelled = run.result.usage.num_cancelled;
+  const early = (["decided", "settled"].includes(run.result.stopped) ? ", stopped early because " + why : "") +
+    (numCancelled ? "; " + count(numCancelled, "sample") + " cancelled" : "");
   return "Done: " + count(run.candidates.size, "sample") + ", " + count(run.groups.size, "answer") + failed + early;
 }
 
@@ -49,6 +65,7 @@ function draw() {
   if (!shown) return;
   const { run, clusters } = shown;
   clusters.update();
+  lanes(run);
   byId("clusters-section").hidden = run.groups.size + run.unanswered.length === 0;
   const num = run.candidates.size + run.numFailed;
   byId("bar").style.width = (run.isLive ? (100 * num) / run.settings.n : 100) + "%";
@@ -98,6 +115,9 @@ async function explain(run) {
 
 function take(run, name, data) {
   if (name === "candidate") run.add(data);
+  else if (name === "running") run.start(data.samples);
+  else if (name === "standing") run.standing = data;
+  else if (name === "cancelled") run.drop(data.sample);
   else if (name === "vote") run.phase = "scoring";
   else if (name === "score") run.score(data);
   else if (name === "error") throw new Failure(data.detail || data.title);
@@ -122,7 +142,7 @@ async function solve(question, settings) {
   busy(true);
   begin(run);
   try {
-    for await (const [name, data] of events("/v1/solve", { ...settings, question, timeout_s: TIMEOUT_S, stream: true }, mine.signal)) {
+    for await (const [name, data] of events("/v1/solve", { ...settings, question, stream: true }, mine.signal)) {
       if (working !== mine) return;
       take(run, name, data);
     }
@@ -223,9 +243,9 @@ byId("form").addEventListener("submit", (event) => {
   const fields = new FormData(byId("form"));
   const given = NUMBERS.filter((name) => fields.get(name) !== ""); // the server knows the defaults of the others
   const settings = Object.fromEntries(given.map((name) => [name, Number(fields.get(name))]));
-  if (fields.get("strategy")) settings.strategy = fields.get("strategy");
+  for (const name of ["strategy", "stop"]) if (fields.get(name)) settings[name] = fields.get(name);
   const question = fields.get("question");
-  if (question.trim()) solve(question, { ...settings, top_n: 8 });
+  if (question.trim()) solve(question, settings);
 });
 byId("question").addEventListener("keydown", (event) => {
   if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) byId("form").requestSubmit();

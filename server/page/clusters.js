@@ -31,9 +31,10 @@ class Row {
     this.votes.style.width = share(this.samples.length);
     this.scores.style.width = group ? share(run.sum(group)) : "0";
     this.scores.hidden = !run.hasScores || !group;
-    const scores = group ? run.scores(group) : [];
+    const scores = group && run.hasScores ? run.scores(group) : [];
     this.numbers.textContent = count(this.samples.length, "vote") +
-      (scores.length ? " · score " + decimal(run.sum(group), 2) : "");
+      (scores.length ? " · score " + decimal(run.sum(group), 2) : "") +
+      (group && typeof group.probability === "number" ? " · " + Math.round(100 * group.probability) + "% likely" : "");
     if (!group) this.numbers.textContent = count(this.samples.length, "sample");
     this.chip.hidden = !group || run.chosen !== group;
     if (this.inside && run.isLive) this.inside.update();
@@ -77,12 +78,13 @@ export class Clusters {
     nodes.forEach((node, i) => {
       if (this.place.children[i] !== node) this.place.insertBefore(node, this.place.children[i] || null);
     });
+    while (this.place.children.length > nodes.length) this.place.lastChild.remove(); // all its samples were cancelled
     if (focused && focused !== document.activeElement && this.place.contains(focused)) focused.focus();
     byId("legend").hidden = !this.run.hasScores;
   }
 
   row(number, group) {
-    if (!this.rows.has(number)) this.rows.set(number, new Row(this.run, group));
+    if (!this.rows.has(number) || this.rows.get(number).group !== group) this.rows.set(number, new Row(this.run, group));
     return this.rows.get(number);
   }
 

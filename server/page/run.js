@@ -5,15 +5,34 @@ export class Run {
     this.question = question;
     this.settings = settings; // n, k, top_n, ...
     this.candidates = new Map(); // by sample
-    this.groups = new Map(); // by cluster number: {number, answer, samples}
+    this.groups = new Map(); // by cluster number: {number, answer, samples, probability}
     this.unanswered = []; // samples without an answer
+    this.lanes = new Map(); // with a stopping rule, by sample: running, finished or cancelled
+    this.standing = null; // of a race: {answer, lead, needed}
     this.numFailed = 0;
     this.hasScores = false;
+    this.byReranker = false;
     this.result = null;
     this.phase = "sampling"; // scoring, done, cancelled, failed
   }
 
+  start(samples) {
+    for (const sample of samples) this.lanes.set(sample, "running");
+  }
+
+  // A sample that does not count. Under a rule with a guarantee, it may have arrived already.
+  drop(sample) {
+    this.lanes.set(sample, "cancelled");
+    const candidate = this.candidates.get(sample);
+    if (!candidate) return;
+    this.candidates.delete(sample);
+    const samples = candidate.cluster === null ? this.unanswered : this.groups.get(candidate.cluster).samples;
+    samples.splice(samples.indexOf(sample), 1);
+    if (!samples.length) this.groups.delete(candidate.cluster);
+  }
+
   add(candidate) {
+    if (this.lanes.has(candidate.sample)) this.lanes.set(candidate.sample, "finished");
     if (candidate.finish_reason === "error") {
       this.numFailed += 1;
       return;
@@ -39,9 +58,12 @@ export class Run {
   finish(result) {
     this.result = result;
     this.phase = "done";
-    for (const { samples, answer } of result.clusters) {
+    // A reranker estimates the probability of every answer. Those of the first version put it in place of the scores.
+    this.byReranker = result.strategy === "rr.all" && String(result.models.evaluator).startsWith("reranker");
+    if (this.byReranker && result.clusters.every((one) => (one.confidence ?? one.score_max) === one.score_max)) this.hasScores = false;
+    for (const { samples, answer, confidence, score_max: best } of result.clusters) {
       const first = this.candidates.get(samples[0]);
-      if (first) this.groups.get(first.cluster).answer = answer;
+      if (first) Object.assign(this.groups.get(first.cluster), { answer, probability: this.byReranker ? confidence ?? best : null });
     }
   }
 
@@ -51,15 +73,21 @@ export class Run {
 
   sum = (group) => this.scores(group).reduce((sum, score) => sum + score, 0);
 
-  // Largest first. Ties: higher summed score, then lower sample, as in the strategies.
+  // The chosen answer, then the most probable, then the largest. Ties: higher summed score, then lower sample.
   ordered() {
-    return [...this.groups.values()].sort((a, b) => this.votes(b) - this.votes(a) || this.sum(b) - this.sum(a) ||
+    const { chosen } = this;
+    return [...this.groups.values()].sort((a, b) => (b === chosen) - (a === chosen) ||
+      (b.probability ?? 0) - (a.probability ?? 0) || this.votes(b) - this.votes(a) || this.sum(b) - this.sum(a) ||
       Math.min(...a.samples) - Math.min(...b.samples));
   }
 
   get chosen() {
     const sample = this.result && this.result.sample;
     return sample === null || sample === undefined ? null : this.groups.get(this.candidates.get(sample).cluster);
+  }
+
+  get numRunning() {
+    return [...this.lanes.values()].filter((state) => state === "running").length;
   }
 
   get isLive() {
