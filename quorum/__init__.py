@@ -12,13 +12,13 @@ if TYPE_CHECKING:
     from quorum.api.answers import grade as grade
     from quorum.api.choosing import Reranked as Reranked
     from quorum.api.choosing import rerank as rerank
-    from quorum.api.choosing import train_reranker as train_reranker
     from quorum.api.planning import SamplePlan as SamplePlan
     from quorum.api.planning import plan as plan
     from quorum.api.reports import SampleComparison as SampleComparison
     from quorum.api.reports import SampleReport as SampleReport
     from quorum.api.reports import compare as compare
     from quorum.api.reports import report as report
+    from quorum.api.rerankers import train_reranker as train_reranker
     from quorum.api.solving import SolvedProblem as SolvedProblem
     from quorum.api.solving import Solver as Solver
     from quorum.api.solving import solve as solve
@@ -30,7 +30,7 @@ else:
         **dict.fromkeys(("Reranked", "rerank"), "quorum.api.choosing"),
         **dict.fromkeys(("SamplePlan", "plan"), "quorum.api.planning"),
         **dict.fromkeys(("SampleComparison", "SampleReport", "compare", "report"), "quorum.api.reports"),
-        "train_reranker": "quorum.api.choosing",
+        "train_reranker": "quorum.api.rerankers",
         **dict.fromkeys(("SolvedProblem", "Solver", "solve"), "quorum.api.solving"),
         "Grade": "quorum.answers",
         **dict.fromkeys(("InputError", "QuorumError"), "quorum.errors"),

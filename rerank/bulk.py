@@ -14,8 +14,8 @@ from quorum.reranking.gathering import Buckets, Placed, read_bucket, read_first,
 from quorum.reranking.row_selection import (
     RerankOptions,
     RerankSummary,
-    check_options,
     check_outcome,
+    checked,
     select_answers,
     total,
 )
@@ -62,8 +62,8 @@ def rerank_file(
         InputError: see `grade_rows` and `check_outcome`.
         QuorumError: a bucket killed its workers.
     """
-    check_options(options)
     first, is_all = read_first(rows)
+    options = checked(options, (row for row, _ in first))
     if not is_all:
         options = options if overwrite else _resumed(options, output)
         all_settings = {**settings, **asdict(options)}

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Any
 
 from quorum.reranking.scoring import ScoredOnce
 from quorum.reranking.selector import CandidateSet, ConfidenceKind, Ranking, Selector, candidate_set, tie_order
-from quorum.reranking.selectors import SelectorOptions
 from quorum.reranking.strategies import (
     DEFAULT_K,
     DEFAULT_TOP_N,
@@ -23,8 +22,6 @@ from quorum.types import Candidate
 
 if TYPE_CHECKING:
     from quorum.reranking.grading import GradedProblem
-
-ChoiceOptions = SelectorOptions
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +64,12 @@ class Choice:
 
 
 def choose_answer(
-    selector: Selector, samples: CandidateSet, *, scorer: ScoredOnce | None = None, max_risk: float | None = None
+    selector: Selector,
+    samples: CandidateSet,
+    *,
+    scorer: ScoredOnce | None = None,
+    max_risk: float | None = None,
+    caveat: str | None = None,
 ) -> Choice:
     """Choose among the candidates of one problem.
 
@@ -78,6 +80,7 @@ def choose_answer(
         samples: at least one. Those without an answer lower the confidence and are never chosen.
         scorer: scores the candidates that the selector asks for; None if they come with their scores.
         max_risk: withhold the answer unless its calibrated risk is at most this.
+        caveat: why the selector's calibration does not hold for the file of this problem.
     """
     scores = {} if scorer is None else scorer.score_for(selector, samples)
     samples = samples.with_scores(scores)
@@ -86,6 +89,8 @@ def choose_answer(
     if fell_back:
         selector = StrategySelector(STRATEGIES[VOTE])
         ranking = selector.rank(samples)
+    if caveat is not None and ranking.confidence_kind == "calibrated":
+        ranking = replace(ranking, confidence_kind="uncalibrated", caveat=caveat)
     if ranking.scores is not None:
         scores = {c.sample: score for c, score in zip(samples.candidates, ranking.scores, strict=True)}
         samples = samples.with_scores(scores)

@@ -15,7 +15,7 @@ from quorum.reranking.grading import GradedProblem, grade_rows
 from quorum.reranking.learned.reranker import Reranker
 from quorum.reranking.scoring import ScoredOnce
 from quorum.reranking.selectors import SelectorOptions, make_selector
-from quorum.reranking.stored_choice import StoredChoice, has_choice
+from quorum.reranking.stored_choice import STALE, StoredChoice, file_caveat, has_choice
 from quorum.samples import ReadCounts
 from quorum.samples.rows import Row
 
@@ -30,6 +30,7 @@ class RerankOptions(SelectorOptions):
         reranker: chooses instead of the scores in the rows.
         uses_confidences: whether the confidences that `quorum score` put into the rows count. They do not if the
             scores were replaced.
+        caveat: see `file_caveat`; set by `checked`.
     """
 
     seed: int = 0
@@ -38,6 +39,7 @@ class RerankOptions(SelectorOptions):
     re_extract: bool = False
     reranker: Reranker | None = None
     uses_confidences: bool = True
+    caveat: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,10 +127,17 @@ def select_answers(
     return summary, [line.encode("utf-8", "replace").decode() for line in lines]  # lone surrogates are no UTF-8
 
 
-def check_options(options: RerankOptions) -> None:
-    """Refuse options that fit no rows, before any is read."""
+def checked(options: RerankOptions, first_rows: Iterable[Row]) -> RerankOptions:
+    """The options for a file that starts with these rows.
+
+    Raises:
+        InputError: they do not work together, or the risk of answers to such problems is unknown.
+    """
     asked = options if options.reranker is not None else replace(options, max_risk=None)  # the rows may know the risk
-    make_selector(asked, options.reranker, has_scores=True)
+    caveat = file_caveat(make_selector(asked, options.reranker, has_scores=True), first_rows)
+    if caveat is not None and options.max_risk is not None:
+        raise InputError(f"--max-risk needs a calibrated confidence. {caveat}")
+    return replace(options, caveat=caveat)
 
 
 def check_outcome(options: RerankOptions, summary: RerankSummary) -> None:
@@ -142,11 +151,9 @@ def check_outcome(options: RerankOptions, summary: RerankSummary) -> None:
                 "or use --strategy maj1."
             )
     if options.max_risk is not None and 2 * summary.num_calibrated < summary.num_problems - summary.num_abstained:
-        why = max(summary.caveats, key=summary.caveats.__getitem__, default="These samples have none.")
-        raise InputError(
-            f"--max-risk needs a calibrated confidence. {why} Train a reranker on samples like these with `quorum "
-            "train reranker`, or score them with an evaluator that is calibrated for their number."
-        )
+        remedy = "Use a reranker from `quorum train reranker`, or score them with an evaluator from `quorum calibrate`."
+        why = max(summary.caveats, key=summary.caveats.__getitem__, default=f"These samples have none. {remedy}")
+        raise InputError(f"--max-risk needs a calibrated confidence. {why}")
 
 
 @dataclass
@@ -182,7 +189,9 @@ def _choose(problem: GradedProblem, seen: _Seen, options: RerankOptions) -> Choi
     has_scores = problem.has_scores or options.strategy is not None
     selector = make_selector(replace(options, max_risk=None), evaluator, has_scores=has_scores)
     scorer = None if options.reranker is None else ScoredOnce(options.reranker, samples.problem)
-    return choose_answer(selector, samples, scorer=scorer, max_risk=options.max_risk)
+    choice = choose_answer(selector, samples, scorer=scorer, max_risk=options.max_risk, caveat=options.caveat)
+    is_stale = seen.stored is not None and options.strategy is None and seen.stored.is_stale(samples)
+    return replace(choice, caveat=STALE) if is_stale else choice
 
 
 def _record(problem: GradedProblem, choice: Choice, options: RerankOptions) -> dict[str, Any]:

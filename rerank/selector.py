@@ -8,7 +8,7 @@ To add a selector, subclass `Selector` and call `register_selector`. `--strategy
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Literal, Protocol, runtime_checkable
@@ -184,9 +184,13 @@ class Selector(ABC):
         """The candidates that an evaluator should score first."""
         return [c for c in samples.candidates if c.answer is not None] if self.needs.scores else ()
 
-    def default_samples(self, affordable: int) -> int:
-        """How many samples to draw if the user does not say, and the generator can draw `affordable` in good time."""
+    def default_samples(self, affordable: int, *, usual: int) -> int:
+        """How many samples to draw if the user does not say. A slow generator can afford fewer than the usual."""
         return min(affordable, self.num_samples or affordable)
+
+    def caveat_for(self, problems: Iterable[tuple[str, Sequence[Candidate]]]) -> str | None:
+        """Why the confidence is not calibrated for a file, where that shows only on average over many problems."""
+        return None
 
     def check_risk(self, max_risk: float, *, num_samples: int | None, models: Collection[str]) -> None:
         """Raise an InputError that says why, if the selector cannot keep the error rate below `max_risk`.
@@ -196,8 +200,8 @@ class Selector(ABC):
             models: the names of the generators; empty if not known yet.
         """
         raise InputError(
-            "--max-risk needs a calibrated confidence. Train a reranker with `quorum train reranker`, or run "
-            "`quorum calibrate` on your evaluator."
+            "--max-risk needs a calibrated evaluator. Run `quorum calibrate` on yours. A reranker from `quorum train "
+            "reranker` also works, with its default strategy."
         )
 
 

@@ -45,7 +45,7 @@ def make_selector(
     options: SelectorOptions,
     evaluator: "Evaluator | HasSelector | None" = None,
     *,
-    has_scores: bool = False,
+    has_scores: bool | None = None,
     stop: "StopRule | None" = None,
     num_samples: int | None = None,
     models: Collection[str] = (),
@@ -54,7 +54,7 @@ def make_selector(
 
     Args:
         evaluator: scores the candidates, or brings its own selector.
-        has_scores: whether the candidates come with scores.
+        has_scores: whether the candidates come with scores; None if they are still to be drawn.
         stop: the rule that ends sampling. The selector is then a strategy that the rule can follow, without
             calibration.
         num_samples, models: the samples per problem and the names of their generators, if known; to check `max_risk`.
@@ -76,8 +76,9 @@ def make_selector(
         selector = _strategy(name, options if stop is None else replace(options, calibrations=None), evaluator)
     if selector.needs.scores and evaluator is None and not has_scores:
         raise InputError(
-            f"strategy {selector.name} needs scores, but there are none and no evaluator. Name one with --evaluator, "
-            f"or use {VOTE}."
+            f"strategy {selector.name} needs an evaluator. Name one with --evaluator, or use {VOTE}."
+            if has_scores is None
+            else f"strategy {selector.name} needs scores, but there are none. Pass `scores`, or use strategy='{VOTE}'."
         )
     if stop is not None:
         _check_stop(stop, selector)

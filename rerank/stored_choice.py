@@ -10,7 +10,7 @@ A score belongs to one solution. What depends on all samples of a problem has fi
 """
 
 import sys
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
@@ -29,21 +29,32 @@ from quorum.reranking.selector import (
 from quorum.reranking.selectors import SelectorOptions, make_selector
 from quorum.reranking.strategies import BEST_OF_N, STRATEGIES
 from quorum.reranking.strategy_selector import Calibration, StrategySelector
-from quorum.samples.rows import Row
+from quorum.samples.rows import Row, as_candidate
+from quorum.types import Candidate
 
 if TYPE_CHECKING:
     from quorum.models import Evaluator
 
+JUDGED_PROBLEMS, JUDGED_SAMPLES = 200, 4
 STALE = "The samples changed after they were scored, so their confidence is not calibrated. Score them again."
 OLD_ROWS = "These rows do not say for which samples their confidence is calibrated. Score them again."
 
 
 @dataclass(frozen=True)
 class RowScorer:
-    """Scores the rows of one problem, and adds the confidences of the default selector if it can calibrate them."""
+    """Scores the rows of one problem, and adds the confidences of the default selector if it can calibrate them.
+
+    Attributes:
+        caveat: see `file_caveat`.
+    """
 
     evaluator: "Evaluator"
     calibrations: Mapping[str, Calibration] | None = None
+    caveat: str | None = None
+
+    def for_file(self, rows: Iterable[Row]) -> "RowScorer":
+        """The scorer for the file that starts with these rows."""
+        return replace(self, caveat=file_caveat(self._selector, rows))
 
     @property
     def adds_confidences(self) -> bool:
@@ -76,7 +87,19 @@ class RowScorer:
 
     def _choose(self, rows: Sequence[Row]) -> Choice:
         (problem,) = grade_rows(rows, workers=1, need_expected=False, page_bytes=sys.maxsize).problems
-        return choose_answer(self._selector, graded_set(problem, seed=0))
+        return choose_answer(self._selector, graded_set(problem, seed=0), caveat=self.caveat)
+
+
+def file_caveat(selector: Selector, rows: Iterable[Row]) -> str | None:
+    """Why a selector's confidence is not calibrated for a file, judged by a few samples of its first problems."""
+    problems: dict[str, tuple[str, list[Candidate]]] = {}
+    for row in rows:
+        if row.id not in problems and len(problems) == JUDGED_PROBLEMS:
+            break
+        _, candidates = problems.setdefault(row.id, (row.problem.strip(), []))
+        if len(candidates) < JUDGED_SAMPLES and row.finish_reason != "error":
+            candidates.append(as_candidate(row, None, row.generation))
+    return selector.caveat_for(problem for problem in problems.values() if problem[1])
 
 
 def _choice_fields(rows: Sequence[Row], choice: Choice) -> list[dict[str, Any]]:
@@ -105,23 +128,28 @@ class StoredChoice:
     def add(self, row: Row) -> None:
         """Note the fields of a row; see `has_choice`."""
         extra = row.model_extra or {}
+        name = str(extra.get("selector", BEST_OF_N))
         if "selector" in extra:
             confidence, count = _number(extra.get("answer_confidence"), 1), _number(extra.get("num_compared"))
             caveat = str(extra.get("confidence_caveat") or "") or None
-            head = str(extra["selector"]), None if count is None else int(count), _number(extra.get("answer_risk"), 1)
+            head = name, None if count is None else int(count), _number(extra.get("answer_risk"), 1)
             self.heads.add((*head, caveat))
         else:
             confidence = _number(row.reward_model_score, 1)
             self.heads.add((BEST_OF_N, None, None, OLD_ROWS))
         if confidence is not None:
             self.confidences[row.sample] = confidence
-            self.scores_alone |= confidence != row.reward_model_score
+            self.scores_alone |= name != BEST_OF_N or confidence != row.reward_model_score
+
+    def is_stale(self, samples: CandidateSet) -> bool:
+        """Whether samples were removed or added after they were scored."""
+        is_whole = all(c.sample in self.confidences for c in samples.candidates if c.answer is not None)
+        return not is_whole or [head[1] for head in self.heads] not in ([None], [len(samples.candidates)])
 
     def evaluator_for(self, samples: CandidateSet, options: SelectorOptions) -> "_Stored | None":
         """None if the confidences do not hold for these samples and options, and the scores alone decide."""
-        name, count, risk, caveat = min(self.heads, key=repr)
-        is_whole = all(c.sample in self.confidences for c in samples.candidates if c.answer is not None)
-        if len(self.heads) > 1 or count not in (None, len(samples.candidates)) or not is_whole:
+        name, _, risk, caveat = min(self.heads, key=repr)
+        if self.is_stale(samples):
             if self.scores_alone:
                 return None
             risk, caveat = None, STALE

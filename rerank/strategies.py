@@ -134,7 +134,7 @@ Among = Literal["all", "largest", "best", "first"]
 
 VOTE = "maj1"  # chooses where a strategy lacks scores
 WEIGHTED_VOTE = "w.rr"
-BEST_OF_N = MOST_PROBABLE = "rr.all"
+BEST_OF_N = "rr.all"
 DEFAULT_STRATEGY = "w.rr.majk"  # chooses where there are scores, and no strategy is named
 ALIASES = {"majority": VOTE, "best-of-n": BEST_OF_N, "weighted": WEIGHTED_VOTE}  # the field's usual names
 SUM_DECIMALS = 9

@@ -108,8 +108,8 @@ class StrategySelector(Selector):
             clusters = [cluster for cluster in clusters if len(cluster) >= smallest]
         return sorted((c for cluster in clusters for c in cluster.candidates), key=lambda c: c.sample)
 
-    def default_samples(self, affordable: int) -> int:
-        return self.num_samples or affordable  # a calibration holds for one number
+    def default_samples(self, affordable: int, *, usual: int) -> int:
+        return usual if self.num_samples == usual else affordable  # a calibration holds for one number
 
     def check_risk(self, max_risk: float, *, num_samples: int | None, models: Collection[str]) -> None:
         if not self.calibrations:

@@ -1,15 +1,14 @@
 """Choose one answer from the solutions to a problem."""
 
-import sys
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Unpack
+from typing import TYPE_CHECKING, Any
 
 from quorum.api.answers import cell_text, known_cell
 from quorum.api.answers import grade as grade
-from quorum.api.sample_data import SampleData, SampleOptions, grade_samples
+from quorum.api.rerankers import train_reranker as train_reranker
 from quorum.errors import InputError, explained_imports
 from quorum.reranking.given import choose_given, given_set
 from quorum.reranking.selector import ConfidenceKind
@@ -19,7 +18,6 @@ from quorum.reranking.strategy_selector import Calibration
 
 if TYPE_CHECKING:
     from quorum.models import Evaluator
-    from quorum.reranking.learned.reranker import Reranker
 
 Scores = Iterable[float | None]
 
@@ -146,27 +144,3 @@ def _load(name: str, _version: tuple[int, int] | None) -> "tuple[Evaluator, Mapp
     from quorum.loading.models import load_evaluator
 
     return load_evaluator(name), load_calibrations(name)
-
-
-def train_reranker(data: SampleData, *, progress: bool = False, **options: Unpack[SampleOptions]) -> "Reranker":
-    """Learn from graded samples what tells right solutions from wrong ones. This takes seconds and runs no model.
-
-    Use the result as `evaluator` in `quorum.rerank` and `quorum.solve`, or save it and name the file.
-
-    Args:
-        data: a file, a folder, `-` for standard input, or several of these; or a list of dicts, a pandas DataFrame or a
-            `datasets.Dataset`. At least 25 problems with known answers, with the texts of their solutions.
-        progress: show progress on standard error.
-        options: see `quorum.report`. Problems without an expected answer are left out.
-
-    Returns:
-        The reranker. Print it for its gain over the majority vote, measured on problems that it did not learn from.
-
-    Raises:
-        InputError: the samples cannot be read, or cannot teach anything.
-    """
-    from quorum.reranking.learned import training
-
-    options = {"skip_unlabelled": True, **options}
-    graded = grade_samples(data, page_bytes=sys.maxsize, progress=progress, **options).graded
-    return training.train(graded.problems)

@@ -15,7 +15,7 @@ from quorum.loading.generation import generation, generator_options
 from quorum.models import Evaluator, Sampler
 from quorum.models.api_keys import with_own_keys
 from quorum.models.options import Precision
-from quorum.models.speed import default_samples, few_samples_notes
+from quorum.models.speed import DEFAULT_N, default_samples, few_samples_notes
 from quorum.reranking import solver
 from quorum.reranking.selectors import SelectorOptions, make_selector
 from quorum.reranking.solution import Event, Solution, Solved, solution_text
@@ -168,7 +168,7 @@ class Solver:
         num_samples = self.n
         if num_samples is None:
             affordable = default_samples(generator, prompt=asked.prompt, params=asked.params)
-            num_samples = selector.default_samples(affordable)
+            num_samples = selector.default_samples(affordable, usual=DEFAULT_N)
             notes += few_samples_notes(num_samples, "--n") if num_samples == affordable else ()
         if isinstance(evaluator, str):
             precision = load.precision_for(evaluator, self.precision)

@@ -5,6 +5,7 @@ import re
 import shlex
 import sys
 from collections.abc import Mapping
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -122,7 +123,7 @@ def _score(
             rows,
             output,
             settings=settings,
-            scorer=scorer if scorer.adds_confidences else None,
+            scorer=scorer.for_file(chain.from_iterable(rows.blocks(1))) if scorer.adds_confidences else None,
             column=args.column,
             overwrite=args.overwrite,
             backend=backend,

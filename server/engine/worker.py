@@ -115,7 +115,7 @@ class Worker:
                 "temperature": self._models.params.temperature,
                 "top_p": self._models.params.top_p,
                 "max_tokens": self._max_tokens,
-                "n": selector.default_samples(self._default_n),
+                "n": selector.default_samples(self._default_n, usual=DEFAULT_N),
                 "reasons": self._reasons,
             },
         }

@@ -51,9 +51,15 @@ def test_a_row_per_problem(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -
         "tied": False,
         "num_samples": 4,
         "clusters": [
-            {"answer": "2", "count": 2, "score_sum": pytest.approx(0.3), "score_max": 0.2, "correct": False},
-            {"answer": "1", "count": 1, "score_sum": 0.9, "score_max": 0.9, "correct": True},
+            pytest.approx(
+                {"answer": "2", "count": 2, "score_sum": 0.3, "score_max": 0.2, "confidence": 0.075, "correct": False}
+            ),
+            {"answer": "1", "count": 1, "score_sum": 0.9, "score_max": 0.9, "confidence": 0.225, "correct": True},
         ],
+        "confidence": 0.225,
+        "confidence_kind": "score share",
+        "reason": None,
+        "explanation": None,
     }
     nothing = rows[2]
     assert nothing["abstained"] is True
@@ -108,10 +114,10 @@ def test_scores_count_where_there_are_any(tmp_path: Path, capsys: pytest.Capture
     assert main(["rerank", str(path)]) == 0
     printed = capsys.readouterr()
     rows = [json.loads(line) for line in printed.out.splitlines()]
-    assert [(row["strategy"], row["answer"]) for row in rows[:2]] == [("w.rr", "1"), ("maj1", "2")]
+    assert [(row["strategy"], row["answer"]) for row in rows[:2]] == [("w.rr.majk", "1"), ("maj1", "2")]
     num_correct = 1 + (rows[2]["answer"] == "1")
     assert printed.err.splitlines()[1:] == [
-        "w.rr chose 1 answer: largest summed score",
+        "w.rr.majk chose 1 answer: largest summed score of the 8 largest clusters",
         "maj1 chose 2 answers: majority vote",
         "1 tie broken at random (--seed 0)",
         f"{num_correct} of 3 answers correct ({num_correct / 3:.1%})",

@@ -216,7 +216,7 @@ class TestRisk:
         calibrate(scripted, min_confidence=1.0)
         fields = solved(capfd, QUESTION, "--n", "16", "--max-risk", "0.15")
         assert (fields["answer"], fields["solution"], fields["abstained"]) == (None, None, True)
-        assert "is below 1.000" in fields["reason"]
+        assert "is too low for the accepted risk of 0.15" in fields["reason"]
         assert main(["solve", QUESTION, "--n", "16", "--max-risk", "0.15"]) == 0
         assert "No answer: the confidence" in capfd.readouterr().out
 

@@ -53,7 +53,7 @@ def test_the_majority_vote_is_the_default() -> None:
 
 def test_with_scores_the_weighted_vote_is_the_default() -> None:
     chosen = quorum.rerank(TEXTS, [0.1, 0.9, 0.2, None])
-    assert (chosen.answer, chosen.index, chosen.strategy) == ("5", 1, "w.rr")
+    assert (chosen.answer, chosen.index, chosen.strategy) == ("5", 1, "w.rr.majk")
     assert quorum.rerank(TEXTS, [0.1, 0.9, 0.2, math.nan], strategy="rr.majk", k=1).answer == "6.0"
 
 

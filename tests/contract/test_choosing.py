@@ -1,0 +1,249 @@
+"""Every evaluator and selector, through every entry point: each cell has the same result, or a refusal that says why.
+
+Strategies, registered selectors and ways to ask a model join the table by themselves. A new kind of evaluator is an
+entry in EVALUATORS, a new entry point one in CHOOSING or SCORING; a test fails for a route that is in neither.
+"""
+
+import contextlib
+import io
+import json
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field, replace
+from itertools import product
+from pathlib import Path
+from typing import Any
+
+import pytest
+from starlette.testclient import TestClient
+
+import quorum
+from quorum.cli import main
+from quorum.loading import models
+from quorum.models.names import ASKING, COMPARE
+from quorum.reranking.selector import SELECTORS
+from quorum.reranking.strategies import ALIASES, STRATEGIES
+from quorum.server.app import create_app
+from quorum.server.settings import ServeSettings
+from tests.recorded_models import RecordedModels, Shortest, demo_problems, load_recorded, rows_of
+
+SIZES = (1, 4, 64)
+NEW, OLD = "reranker.json", "first-reranker.json"
+EVALUATORS = ("none", "embedded", *(f"{method}embedded" for method in ASKING), NEW, OLD)
+COMPARING = (f"{COMPARE}embedded", OLD)
+FIRST_VERSION = {"kind": "reranker", "version": 1, "checks": {"share": {"weight": 2.0}, "tokens": {"weight": -1}}}
+
+
+class Refused(Exception):
+    """Exit code 2, status 422 or InputError, with its message."""
+
+
+@dataclass(frozen=True)
+class Cell:
+    """A question with its options. `server` has the same evaluator."""
+
+    folder: Path
+    server: TestClient
+    evaluator: str
+    question: str
+    n: int
+    options: dict[str, Any] = field(default_factory=dict)
+
+    @property
+    def rows(self) -> list[dict[str, Any]]:
+        return rows_of(self.question, self.n)
+
+    @property
+    def flags(self) -> list[str]:
+        return [text for name, value in self.options.items() for text in (f"--{name.replace('_', '-')}", str(value))]
+
+    def file(self, rows: list[dict[str, Any]]) -> str:
+        path = self.folder / "samples.jsonl"
+        path.write_text("".join(json.dumps(row) + "\n" for row in rows))
+        return str(path)
+
+    def scored(self, rows: list[dict[str, Any]]) -> str:
+        output = str(self.folder / "scored.jsonl")
+        command("score", self.file(rows), "--evaluator", self.evaluator, "-o", output, "--overwrite")
+        return output
+
+    def post(self, route: str, **body: Any) -> Any:
+        response = self.server.post(route, json=body)
+        if response.status_code == 422:
+            raise Refused(response.text)
+        assert response.status_code == 200, response.text
+        return response.json()
+
+
+def command(*arguments: str) -> list[dict[str, Any]]:
+    with contextlib.redirect_stdout(io.StringIO()) as out, contextlib.redirect_stderr(io.StringIO()) as errors:
+        code = main(arguments)
+    if code == 2:
+        raise Refused(errors.getvalue())
+    assert code == 0, errors.getvalue()
+    return [json.loads(line) for line in out.getvalue().splitlines()]
+
+
+def python_rerank(cell: Cell) -> dict[str, Any]:
+    evaluator = None if cell.evaluator == "none" else cell.evaluator
+    found = quorum.rerank(cell.rows, evaluator=evaluator, **cell.options)
+    return {name: getattr(found, name) for name in ("answer", "confidence", "confidence_kind", "strategy")}
+
+
+def rerank_command(cell: Cell) -> dict[str, Any]:
+    evaluator = [] if cell.evaluator == "none" else ["--evaluator", cell.evaluator]
+    return command("rerank", cell.file(cell.rows), "--workers", "1", *evaluator, *cell.flags)[0]
+
+
+def score_then_rerank(cell: Cell) -> dict[str, Any]:
+    file = cell.file(cell.rows) if cell.evaluator == "none" else cell.scored(cell.rows)
+    return command("rerank", file, "--workers", "1", *cell.flags)[0]
+
+
+def rerank_route(cell: Cell) -> dict[str, Any]:
+    facts = ("model", "num_generated_tokens", "finish_reason")
+    candidates = [{"text": row["generation"], **{name: row[name] for name in facts}} for row in cell.rows]
+    return cell.post("/v1/rerank", question=cell.question, candidates=candidates, **cell.options)
+
+
+def chat_route(cell: Cell) -> dict[str, Any]:
+    size = {"n": cell.n} if cell.n > 1 else {"temperature": 0}  # n = 1 means the default there
+    messages = [{"role": "user", "content": cell.question}]
+    return cell.post("/v1/chat/completions", model="any", messages=messages, **size, **cell.options)["quorum"]
+
+
+CHOOSING: dict[str, Callable[[Cell], dict[str, Any]]] = {
+    "Solver": lambda c: quorum.Solver(evaluator=c.evaluator, n=c.n, **c.options).solve(c.question).as_dict(),
+    "quorum.rerank": python_rerank,
+    "solve": lambda c: command("solve", c.question, "--evaluator", c.evaluator, "--n", str(c.n), "--json", *c.flags)[0],
+    "rerank": rerank_command,
+    "score, then rerank": score_then_rerank,
+    "/solve": lambda c: c.post("/solve", question=c.question, n=c.n, **c.options),
+    "/v1/rerank": rerank_route,
+    "/v1/chat/completions": chat_route,
+}
+
+
+def score_command(cell: Cell, texts: list[str]) -> list[float]:
+    rows = [{"id": "0", "sample": i, "problem": cell.question, "generation": text} for i, text in enumerate(texts)]
+    return [json.loads(line)["reward_model_score"] for line in Path(cell.scored(rows)).read_text().splitlines()]
+
+
+def reward_route(cell: Cell, texts: list[str]) -> list[float]:
+    query = [cell.question + text for text in texts]
+    return cell.post("/get_reward", query=query, prompts=[cell.question] * len(texts))["rewards"]
+
+
+SCORING: dict[str, Callable[[Cell, list[str]], list[float]]] = {
+    "/v1/score": lambda c, texts: c.post("/v1/score", question=c.question, solutions=texts)["scores"],
+    "score": score_command,
+    "/get_reward": reward_route,
+    "/verify": lambda c, texts: [c.post("/verify", question=c.question, answer=text)["confidence"] for text in texts],
+}
+
+
+@pytest.fixture(scope="module")
+def cells(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], Cell]]:
+    """Makes a cell for an evaluator. Each gets a server, and the reranker learns from other problems."""
+    folder, problems = tmp_path_factory.mktemp("choosing"), demo_problems()
+    quorum.train_reranker([row for rows in list(problems.values())[-50:] for row in rows]).save(folder / NEW)
+    (folder / OLD).write_text(json.dumps(FIRST_VERSION))
+    by_length = sorted(list(problems)[:-50], key=lambda text: sum(len(text + r["generation"]) for r in problems[text]))
+    question = next(text for text in by_length if len({quorum.extract(r["generation"]) for r in rows_of(text, 4)}) == 4)
+    found: dict[str, Cell] = {}
+    with contextlib.ExitStack() as stack, pytest.MonkeyPatch.context() as patch:
+        patch.setattr(models, "load_generator", load_recorded)
+        patch.setitem(SELECTORS, Shortest.name, Shortest())
+
+        def cell(kind: str) -> Cell:
+            if kind not in found:
+                name = str(folder / kind) if kind in (NEW, OLD) else kind
+                load = RecordedModels(None if name == "none" else name)
+                app = create_app(ServeSettings(), load, preload=["tests.recorded_models"])
+                server = stack.enter_context(TestClient(app, base_url="http://localhost"))
+                while not (app.state.service.engine.is_ready and app.state.service.text_engine.is_ready):
+                    assert app.state.service.engine.failure is None
+                    time.sleep(0.02)
+                found[kind] = Cell(folder, server, name, question, 4)
+            return found[kind]
+
+        yield cell
+
+
+def row_of(cell: Cell) -> dict[str, Any]:
+    """The result of each entry point, or its refusal as a string."""
+    found: dict[str, Any] = {}
+    for name, choose in CHOOSING.items():
+        try:
+            result = choose(cell)
+            found[name] = {key: result[key] for key in ("answer", "confidence", "confidence_kind", "strategy")}
+        except (Refused, quorum.InputError) as error:
+            found[name] = str(error)
+    if not cell.evaluator.endswith(("none", ".json")):  # the only cell that differs: files are scored in a step before
+        assert "quorum score" in found.pop("rerank")
+    return found
+
+
+def same_result(cell: Cell) -> dict[str, Any]:
+    row = row_of(cell)
+    first = row["Solver"]
+    assert isinstance(first, dict), first
+    assert row == dict.fromkeys(row, pytest.approx(first, abs=1e-4))
+    return first
+
+
+def same_refusal(cell: Cell, why: str) -> None:
+    row = row_of(cell)
+    assert {name: found for name, found in row.items() if not (isinstance(found, str) and why in found)} == {}
+
+
+@pytest.mark.parametrize("n", SIZES)
+@pytest.mark.parametrize("kind", EVALUATORS)
+def test_default_options(cells: Callable[[str], Cell], kind: str, n: int) -> None:
+    """The first four samples all differ, so a vote among them is a tie."""
+    assert same_result(replace(cells(kind), n=n))["answer"] is not None
+
+
+@pytest.mark.parametrize(
+    ("strategy", "n"), [*product([*STRATEGIES, *SELECTORS, Shortest.name], SIZES), *product(ALIASES, [4])]
+)
+def test_every_selector(cells: Callable[[str], Cell], strategy: str, n: int) -> None:
+    assert same_result(replace(cells(NEW), n=n, options={"strategy": strategy}))["answer"] is not None
+
+
+@pytest.mark.parametrize(("kind", "n"), [(NEW, 1), (NEW, 4), ("embedded", 32)])
+def test_a_calibrated_confidence_limits_the_risk(cells: Callable[[str], Cell], kind: str, n: int) -> None:
+    found = same_result(replace(cells(kind), n=n, options={"max_risk": 0.2}))
+    assert (found["confidence_kind"], found["answer"]) == ("calibrated", None)
+    assert found["confidence"] < 0.8
+
+
+@pytest.mark.parametrize("kind", EVALUATORS)
+def test_no_other_does(cells: Callable[[str], Cell], kind: str) -> None:
+    """Nothing was calibrated for 64 samples."""
+    same_refusal(replace(cells(kind), n=64, options={"max_risk": 0.2}), "calibrated")
+
+
+@pytest.mark.parametrize(("kind", "why"), [("none", "w.rr needs"), (OLD, "Train it again")])
+def test_a_weighted_vote_needs_scores_of_single_solutions(cells: Callable[[str], Cell], kind: str, why: str) -> None:
+    same_refusal(replace(cells(kind), options={"strategy": "weighted"}), why)
+
+
+@pytest.mark.parametrize("kind", EVALUATORS[1:])
+def test_a_solution_has_one_score(cells: Callable[[str], Cell], kind: str) -> None:
+    cell = replace(cells(kind), question="3 dogs have 4 legs each. How many legs is that?")
+    texts = ["3 * 4 = 12\n#### 12", "3 * 4 = 14\n#### 14", "banana #### 77"]
+    together = SCORING["/v1/score"](cell, texts)
+    assert SCORING["score"](cell, texts) == pytest.approx(together, abs=1e-4)
+    for name in ("/get_reward", "/verify"):
+        if kind in COMPARING:
+            with pytest.raises(Refused, match="only compares solutions"):
+                SCORING[name](cell, texts)
+        else:
+            assert SCORING[name](cell, texts) == pytest.approx(together, abs=1e-4)
+    assert kind not in (NEW, "embedded") or together[0] > max(together[1:])
+
+
+def test_every_route_is_in_the_table(cells: Callable[[str], Cell]) -> None:
+    routes = {route.path for route in cells("none").server.app.routes if "POST" in getattr(route, "methods", ())}
+    assert routes - {*CHOOSING, *SCORING} == {"/v1/solve", "/v1/explain"}  # /solve's other name, and the page's
