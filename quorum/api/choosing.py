@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 
 from quorum.api.answers import cell_text, known_cell
 from quorum.api.answers import grade as grade
-from quorum.api.rerankers import train_reranker as train_reranker
 from quorum.errors import InputError, explained_imports
 from quorum.reranking.given import choose_given, given_set
 from quorum.reranking.selector import ConfidenceKind
