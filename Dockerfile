@@ -1,6 +1,12 @@
-# PyTorch for CPUs. For GPUs, build with --build-arg TORCH_INDEX=https://download.pytorch.org/whl/cu126
+# By default the server, with PyTorch for CPUs. For GPUs, build with
+#   --build-arg TORCH_INDEX=https://download.pytorch.org/whl/cu126
+# and for training or vLLM with --build-arg EXTRAS=all, or EXTRAS=all,vllm. Run other commands with
+#   docker run --gpus all --ipc host --no-healthcheck --entrypoint quorum IMAGE train ...
+ARG EXTRAS=api,models,postgres,serve
+
 FROM python:3.11-slim AS build
 ARG TORCH_INDEX=https://download.pytorch.org/whl/cpu
+ARG EXTRAS
 RUN python -m venv /opt/quorum
 ENV PATH=/opt/quorum/bin:$PATH
 WORKDIR /src
@@ -15,9 +21,15 @@ COPY rerank rerank
 COPY recipes recipes
 COPY lab/__init__.py lab/
 COPY lab/arith lab/arith
-RUN pip install --no-cache-dir --extra-index-url "$TORCH_INDEX" --constraint constraints.txt '.[api,models,postgres,serve]'
+# vLLM needs its own versions of many packages
+RUN case "$EXTRAS" in *vllm*) : > constraints.txt ;; esac \
+    && pip install --no-cache-dir --extra-index-url "$TORCH_INDEX" --constraint constraints.txt ".[$EXTRAS]"
 
 FROM python:3.11-slim
+ARG EXTRAS
+# DeepSpeed and vLLM compile kernels when they start
+RUN case "$EXTRAS" in *all*|*train*|*vllm*) \
+    apt-get update && apt-get install --yes --no-install-recommends g++ && rm -rf /var/lib/apt/lists/* ;; esac
 COPY --from=build /opt/quorum /opt/quorum
 RUN useradd --system --create-home --home-dir /var/lib/quorum --uid 10001 quorum
 USER quorum
