@@ -1,137 +1,25 @@
 """Reward models from the hub: classifiers of whole solutions, and process reward models that score each step.
 
 A chat model reads the problem as the user's message and the solution as the assistant's. An encoder reads both as a
-pair, and other models as one text. A published model is a language model or an encoder with a head that gives numbers
-instead of text.
-
-Shapes: R rows, T tokens, K labels.
+pair, and other models as one text. Some families need more; see `quorum.evaluator.reward_formats`.
 """
 
-import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from pathlib import Path
-from types import SimpleNamespace
 from typing import Any, Self
 
 import torch
-from safetensors import safe_open
-from torch import Tensor, nn
-from transformers import AutoModel, AutoModelForSequenceClassification, AutoModelForTokenClassification
-from transformers.utils.hub import cached_file
 
-from quorum.errors import InputError
 from quorum.evaluator.calibration import calibration_of
 from quorum.evaluator.reply_evaluator import Calibrate
+from quorum.evaluator.reward_formats import PLAIN, QWEN_PRM, QWEN_RM, SKYWORK_PRM, RewardFormat, format_by_name
+from quorum.evaluator.reward_heads import load_reward_model
 from quorum.evaluator.reward_scale import RAW_REWARDS, STEP_MARKER, RewardScale, reduced, steps_of
 from quorum.evaluator.scoring import TOKENS_PER_BATCH_CPU, TOKENS_PER_BATCH_GPU
-from quorum.models.loading import LoadedModel, load_model, read_config, reward_class, said_while_loading, threads_for
+from quorum.models.loading import LoadedModel, evaluator_precision, threads_for
 from quorum.models.transformers_engine import split_padded
 from quorum.samples.chat import bare_solution
 from quorum.samples.rows import StepScore
-
-# The names that heads have in checkpoints whose class is not part of transformers
-_HEADS = ("score.", "v_head.summary.", "value_head.", "reward_head.")
-
-
-class HeadedModel(nn.Module):
-    """A model whose head is one linear layer, or several with ReLU between them, as in Qwen2.5-Math-PRM.
-
-    Args:
-        base: gives the hidden states.
-        head: gives the numbers for each token.
-    """
-
-    def __init__(self, base: Any, head: nn.Module) -> None:
-        super().__init__()
-        self.base, self.head = base, head
-        self.config = base.config
-
-    @classmethod
-    def from_pretrained(cls, name: str, **options: Any) -> tuple[Self, dict[str, Any]]:
-        """Load a model with its head. Returns it with transformers' report on missing weights."""
-        base, report = AutoModel.from_pretrained(name, **options)
-        found = _head_weights(name)
-        if not found:
-            raise InputError(f"{name}: the checkpoint has no reward head. Use a complete checkpoint.")
-        return cls(base, _head(found).to(base.dtype)), report
-
-    @property
-    def dtype(self) -> torch.dtype:
-        dtype: torch.dtype = self.base.dtype
-        return dtype
-
-    @property
-    def device(self) -> torch.device:
-        device: torch.device = self.base.device
-        return device
-
-    def forward(self, **inputs: Tensor) -> SimpleNamespace:
-        """The numbers for each token as `logits`, [R, T, K]."""
-        return SimpleNamespace(logits=self.head(self.base(**inputs).last_hidden_state))
-
-
-def is_reward_model(name: str) -> bool:
-    """Whether a model in a folder or on the hub gives scores, not text.
-
-    Raises:
-        InputError: there is no such model.
-    """
-    if reward_class(read_config(name)) is not None:
-        return True
-    with said_while_loading(name):  # only the weights tell
-        return bool(_head_files(name))
-
-
-def load_reward_model(name: str, *, device: str | None, dtype: str) -> tuple[LoadedModel, bool]:
-    """Load a reward model. Returns it, and whether it gives numbers for each token rather than for the whole text.
-
-    Raises:
-        InputError: see `load_model`.
-    """
-    kind = reward_class(read_config(name)) or ""
-    factory: Any = HeadedModel
-    if kind.endswith("ForSequenceClassification"):
-        factory = AutoModelForSequenceClassification
-    elif kind.endswith("ForTokenClassification"):
-        factory = AutoModelForTokenClassification
-    loaded = load_model(name, device=device, dtype=dtype, factory=factory)
-    return loaded, factory is not AutoModelForSequenceClassification
-
-
-def _head_files(name: str) -> dict[str, str]:
-    """The file of each weight that belongs to a reward head."""
-    index = cached_file(name, "model.safetensors.index.json", _raise_exceptions_for_missing_entries=False)
-    if index is not None:
-        names: dict[str, str] = json.loads(Path(index).read_bytes())["weight_map"]
-        return {weight: file for weight, file in names.items() if weight.startswith(_HEADS)}
-    path = cached_file(name, "model.safetensors", _raise_exceptions_for_missing_entries=False)
-    if path is None:
-        return {}
-    with safe_open(path, "pt") as file:
-        return {weight: "model.safetensors" for weight in file.keys() if weight.startswith(_HEADS)}  # noqa: SIM118
-
-
-def _head_weights(name: str) -> dict[str, Tensor]:
-    found = {}
-    for weight, file_name in sorted(_head_files(name).items()):
-        with safe_open(cached_file(name, file_name), "pt") as file:
-            found[weight] = file.get_tensor(weight)
-    return found
-
-
-def _head(weights: dict[str, Tensor]) -> nn.Sequential:
-    """The layers of a head, in the order of their names."""
-    layers: list[nn.Module] = []
-    for name in (name for name in weights if name.endswith("weight")):
-        weight, bias = weights[name], weights.get(f"{name.removesuffix('weight')}bias")
-        layer = nn.Linear(weight.shape[1], weight.shape[0], bias=bias is not None)
-        layer.weight.data = weight
-        if bias is not None:
-            layer.bias.data = bias
-        layers += [nn.ReLU(), layer] if layers else [layer]
-    return nn.Sequential(*layers)
-
 
 TokenFields = Mapping[str, list[int]]  # what a tokenizer returns
 
@@ -159,12 +47,14 @@ class SolutionEncoder:
         has_steps: the model gives numbers for each token, so that each step can be scored.
     """
 
-    def __init__(self, tokenizer: Any, *, has_steps: bool) -> None:
-        self._tokenizer = tokenizer
+    def __init__(self, tokenizer: Any, format: RewardFormat, *, has_steps: bool) -> None:
+        self._tokenizer, self._format = tokenizer, format
         self.has_steps = has_steps
         self._marker = tokenizer.get_vocab().get(STEP_MARKER)
 
     def __call__(self, problem: str, solution: str) -> EncodedSolution:
+        if self._format == SKYWORK_PRM:
+            return self._lines(problem, solution)
         if self.has_steps:
             steps, separator = steps_of(solution)
             return (
@@ -177,8 +67,7 @@ class SolutionEncoder:
         return EncodedSolution(self._tokenizer(f"{problem}\n{solution}{self._tokenizer.eos_token or ''}"))
 
     def _chat(self, problem: str, solution: str) -> TokenFields:
-        messages = [{"role": "user", "content": problem}, {"role": "assistant", "content": solution}]
-        text = self._tokenizer.apply_chat_template(messages, tokenize=False)
+        text = self._tokenizer.apply_chat_template(self._format.messages(problem, solution), tokenize=False)
         fields: TokenFields = self._tokenizer(text, add_special_tokens=False)
         return fields
 
@@ -198,6 +87,15 @@ class SolutionEncoder:
             places.append(len(tokens) - 1)
         return EncodedSolution({"input_ids": tokens}, tuple(places))
 
+    def _lines(self, problem: str, solution: str) -> EncodedSolution:
+        """Each line as a step, even an empty one, scored at its line break. Source: skywork-o1-prm-inference."""
+        tokens, places = self._plain(f"{self._tokenizer.bos_token or ''}{problem}\n"), []
+        line_break = self._plain("\n")[-1]
+        for line in solution.split("\n"):
+            tokens += [*self._plain(line), line_break]
+            places.append(len(tokens) - 1)
+        return EncodedSolution({"input_ids": tokens}, tuple(places))
+
     def _plain(self, text: str) -> list[int]:
         tokens: list[int] = self._tokenizer(text, add_special_tokens=False)["input_ids"]
         return tokens
@@ -209,7 +107,8 @@ class RewardModel:
     Args:
         loaded: the model.
         has_steps: it gives numbers for each token.
-        step_score: how the scores of the steps become one score.
+        format: what the model expects; None finds it out.
+        step_score: how the scores of the steps become one score; None follows the format.
         calibrate: maps scores to probabilities; None keeps them.
     """
 
@@ -218,13 +117,15 @@ class RewardModel:
         loaded: LoadedModel,
         *,
         has_steps: bool = False,
-        step_score: StepScore = "last",
+        format: RewardFormat | None = None,
+        step_score: StepScore | None = None,
         calibrate: Calibrate | None = None,
     ) -> None:
         self.model = loaded.model
         self.name = loaded.name
         self.num_tokens = 0
-        self._step_score = step_score
+        self.format = format or _format_of(loaded, has_steps=has_steps)
+        self._step_score = step_score or self.format.step_score
         self._calibrate = calibrate
         self._pad: int | None = loaded.model.config.get_text_config().pad_token_id
         self._max_tokens = _max_tokens(loaded)
@@ -233,13 +134,10 @@ class RewardModel:
         )
         # A model with one number for each token scores steps, or like Qwen2.5-Math-RM the whole text at the last token.
         has_rewards = has_steps and self._scale.correct is None
-        self._reads_last = has_rewards and not _is_process_model(loaded.model.config)
+        self._reads_last = has_rewards and self.format != SKYWORK_PRM and not _is_process_model(loaded.model.config)
         if has_rewards and not self._reads_last:
             self._scale = replace(self._scale, is_probability=True)
-        self._encode = SolutionEncoder(
-            loaded.tokenizer,
-            has_steps=has_steps and not self._reads_last,
-        )
+        self._encode = SolutionEncoder(loaded.tokenizer, self.format, has_steps=has_steps and not self._reads_last)
 
     @classmethod
     def from_pretrained(
@@ -247,8 +145,8 @@ class RewardModel:
         name: str,
         *,
         device: str | None = None,
-        precision: str = "fp32",
-        step_score: StepScore = "last",
+        precision: str | None = None,
+        step_score: StepScore | None = None,
         calibrated: bool = True,
     ) -> Self:
         """Load a reward model from a folder or from the Hugging Face hub.
@@ -256,10 +154,11 @@ class RewardModel:
         Raises:
             InputError: see `load_model`; or the model has more than two labels.
         """
-        loaded, has_steps = load_reward_model(name, device=device, dtype=precision)
+        loaded, has_steps = load_reward_model(name, device=device, dtype=precision or evaluator_precision(device))
         calibration = calibration_of(loaded.card, name=name) if calibrated else None
         calibrate = calibration.scores if calibration else None
-        return cls(loaded, has_steps=has_steps, step_score=step_score, calibrate=calibrate)
+        format = PLAIN if calibration and loaded.card and loaded.card.reward_format is None else None
+        return cls(loaded, has_steps=has_steps, format=format, step_score=step_score, calibrate=calibrate)
 
     @property
     def scores_steps(self) -> bool:
@@ -315,6 +214,18 @@ class RewardModel:
         mask = torch.tensor([[1] * len(row) + [0] * (width - len(row)) for row in rows], device=self.model.device)
         inputs = {"input_ids": padded("input_ids", self._pad or 0), "attention_mask": mask}
         return inputs | ({"token_type_ids": padded("token_type_ids", 0)} if "token_type_ids" in rows[0].fields else {})
+
+
+def _format_of(loaded: LoadedModel, *, has_steps: bool) -> RewardFormat:
+    """The format of a model, by its architecture, head and tokenizer, or else by its name."""
+    architecture = (getattr(loaded.model.config, "architectures", None) or [""])[0]
+    if getattr(loaded.model, "has_value_head", False) and architecture.endswith(("PrmModel", "RewardModel")):
+        return SKYWORK_PRM
+    if architecture == "Qwen2ForRewardModel":
+        return QWEN_RM
+    if has_steps and STEP_MARKER in loaded.tokenizer.get_vocab():
+        return QWEN_PRM
+    return format_by_name(loaded.name)
 
 
 def _is_process_model(config: Any) -> bool:

@@ -89,6 +89,8 @@ def reduced(steps: Sequence[float], step_score: StepScore) -> float:
         return math.nan
     if step_score == "last":
         return steps[-1]
+    if step_score == "mean":
+        return math.fsum(steps) / len(steps)
     return min(steps) if step_score == "min" else math.prod(steps)
 
 

@@ -17,6 +17,7 @@ from typing import Any
 import openai
 
 from quorum.errors import InputError, QuorumError, Unavailable
+from quorum.evaluator.reward_formats import PLAIN, QWEN_PRM, RewardFormat, format_by_name
 from quorum.evaluator.reward_scale import RAW_REWARDS, STEP_MARKER, RewardScale, correct_label, reduced, steps_of
 from quorum.models.api_keys import key_advice, without_secrets
 from quorum.models.model_server import connect
@@ -114,18 +115,17 @@ class Endpoint:
     """
 
     path: str
-    body: Callable[[str, str], dict[str, Any]]
+    body: Callable[[str, str, RewardFormat], dict[str, Any]]
     numbers: Callable[[Any], Numbers]
     raw: Mapping[str, Any]
     takes_chat: bool = False
 
 
-def chat(problem: str, solution: str) -> dict[str, Any]:
-    """The problem as the user's message, and the solution as the model's."""
-    return {"messages": [{"role": "user", "content": problem}, {"role": "assistant", "content": solution}]}
+def chat(problem: str, solution: str, format: RewardFormat) -> dict[str, Any]:
+    return {"messages": format.messages(problem, solution)}
 
 
-def one_text(problem: str, solution: str) -> dict[str, Any]:
+def one_text(problem: str, solution: str, format: RewardFormat = PLAIN) -> dict[str, Any]:
     """Both as one text, for a model without a chat template."""
     return {"input": f"{problem}\n{solution}"}
 
@@ -170,14 +170,17 @@ ENDPOINTS = {
     "/score": [
         Endpoint(
             "/score",
-            lambda problem, solution: {"text_1": problem, "text_2": solution},
+            lambda problem, solution, format: {"text_1": problem, "text_2": solution},
             lambda reply: [[float(_first(reply, "score"))]],
             _VLLM_RAW,
         )
     ],
     "/predict": [
         Endpoint(
-            "/predict", lambda problem, solution: {"inputs": [[problem, solution]]}, _predictions, {"raw_scores": True}
+            "/predict",
+            lambda problem, solution, format: {"inputs": [[problem, solution]]},
+            _predictions,
+            {"raw_scores": True},
         )
     ],
 }
@@ -191,10 +194,10 @@ def sglang(tokenizer: Any | None) -> Endpoint:
         tokenizer: the model's, for its chat template; None if it is unknown.
     """
 
-    def body(problem: str, solution: str) -> dict[str, Any]:
+    def body(problem: str, solution: str, format: RewardFormat) -> dict[str, Any]:
         if tokenizer is None or not tokenizer.chat_template:
             return {"text": one_text(problem, solution)["input"]}
-        return {"text": tokenizer.apply_chat_template(chat(problem, solution)["messages"], tokenize=False)}
+        return {"text": tokenizer.apply_chat_template(format.messages(problem, solution), tokenize=False)}
 
     return Endpoint(
         "/classify",
@@ -212,7 +215,7 @@ class RewardServer:
         clients: the servers.
         endpoint: what to send.
         model: the model's name on the servers; None for the only one.
-        step_score: how the scores of a process reward model's steps become one score; None for the last step's.
+        step_score: how the scores of a process reward model's steps become one score; None follows its authors.
 
     Raises:
         InputError: the model has more than two labels, or `step_score` is given and it scores no steps.
@@ -231,18 +234,19 @@ class RewardServer:
         self.num_tokens = 0
         self._clients, self._endpoint = itertools.cycle(clients), endpoint
         self._model = {} if model is None else {"model": model}
-        self._step_score: StepScore = step_score or "last"
         self._threads = RequestThreads(NUM_REQUESTS * len(clients))
         self._lock = threading.Lock()
         self._is_in_range = True  # all single numbers so far were in [0, 1]
-        activated, numbers = (self._numbers(endpoint.body(*_TRIAL), raw=raw) for raw in (False, True))
+        activated, numbers = (self._numbers(endpoint.body(*_TRIAL, PLAIN), raw=raw) for raw in (False, True))
         self._is_activated = bool(endpoint.raw) and not _differ(activated, numbers)
         num_labels = len(numbers[-1])
         self._has_markers = (
             endpoint.path == "/pooling"
             and endpoint.takes_chat
-            and len(self._numbers(endpoint.body(_TRIAL[0], _marked(_TRIAL[1])), raw=True)) == _NUM_TRIAL_STEPS
+            and len(self._numbers(endpoint.body(_TRIAL[0], _marked(_TRIAL[1]), PLAIN), raw=True)) == _NUM_TRIAL_STEPS
         )
+        self._format = QWEN_PRM if self._has_markers else format_by_name(model or _served_name(clients[0]))
+        self._step_score = step_score or self._format.step_score
         self._scores_tokens = not self._has_markers and len(numbers) > 1 and num_labels == len(("wrong", "correct"))
         self._is_reward = num_labels == 1 and not self._has_markers
         if num_labels > len(("wrong", "correct")):
@@ -272,9 +276,9 @@ class RewardServer:
         """The numbers for a solution, or for each of its steps; None if the server refuses it."""
         try:
             if self._has_markers:
-                return self._numbers(self._endpoint.body(problem, _marked(text)), raw=True)
+                return self._numbers(self._endpoint.body(problem, _marked(text), self._format), raw=True)
             if not self._scores_tokens:
-                return self._numbers(self._endpoint.body(problem, text), raw=True)[-1:]
+                return self._numbers(self._endpoint.body(problem, text, self._format), raw=True)[-1:]
             steps, separator = steps_of(text)
             ends = [len(steps)] if self._step_score == "last" else range(1, len(steps) + 1)
             beginnings = [separator.join([*steps[:end], ""]) for end in ends]
@@ -339,7 +343,7 @@ def _find_endpoint(client: ScoringClient, model: dict[str, str], path: str | Non
         if endpoint.path in missing:
             continue
         try:
-            endpoint.numbers(client.post(endpoint.path, {**model, **endpoint.body(*_TRIAL)}, is_trial=True))
+            endpoint.numbers(client.post(endpoint.path, {**model, **endpoint.body(*_TRIAL, PLAIN)}, is_trial=True))
         except Refused as error:
             missing |= set() if error.has_endpoint else {endpoint.path}
         except (LookupError, TypeError, ValueError):
@@ -347,6 +351,13 @@ def _find_endpoint(client: ScoringClient, model: dict[str, str], path: str | Non
         else:
             return endpoint
     return None
+
+
+def _served_name(client: ScoringClient) -> str:
+    """The name of a server's only model; empty if it does not tell."""
+    with contextlib.suppress(QuorumError, LookupError, TypeError):
+        return str(_first(client.get("/v1/models"), "id"))
+    return ""
 
 
 def _sglang_info(client: ScoringClient) -> dict[str, Any] | None:

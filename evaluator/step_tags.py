@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from itertools import accumulate
 from typing import Any
 
+from quorum.evaluator.reward_formats import MATH_SHEPHERD, RLHFLOW
 from quorum.evaluator.reward_scale import reduced, steps_of
 from quorum.evaluator.verdict import score_of
 from quorum.models.prompts import TokenIds
@@ -63,14 +64,15 @@ class StepTagModel:
     Args:
         reader: runs the model.
         make: puts solutions into the model's format.
-        step_score: how the scores of the steps become one score.
+        step_score: how the scores of the steps become one score; None follows the model's authors.
     """
 
-    def __init__(self, reader: Any, tokenizer: Any, make: Format, *, step_score: StepScore = "last") -> None:
+    def __init__(self, reader: Any, tokenizer: Any, make: Format, *, step_score: StepScore | None = None) -> None:
         self.reader = reader
         self._tokenizer = tokenizer
         self._make = make
-        self._step_score = step_score
+        self.format = MATH_SHEPHERD if make is tagged else RLHFLOW
+        self._step_score = step_score or self.format.step_score
         self._verdicts = [tokenizer(text, add_special_tokens=False)["input_ids"][-1] for text in (GOOD, BAD)]
 
     def logprobs(self, problem: str, solutions: Sequence[str]) -> list[list[tuple[float, float]] | None]:
@@ -99,7 +101,7 @@ class StepTagModel:
         ]
 
 
-def find_step_tags(reader: Any, tokenizer: Any, *, step_score: StepScore = "last") -> StepTagModel | None:
+def find_step_tags(reader: Any, tokenizer: Any, *, step_score: StepScore | None = None) -> StepTagModel | None:
     """The process reward model that a language model is; None if it knows neither format."""
     formats: list[Format] = [tagged, *([in_turns] if tokenizer.chat_template else [])]
     for make in formats:

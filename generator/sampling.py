@@ -1,6 +1,5 @@
 """Sample solutions to many problems into a file that can be resumed."""
 
-import itertools
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from functools import partial
@@ -11,50 +10,10 @@ from quorum.errors import InputError
 from quorum.generator.sample_batch import SamplingPlan, sample_rows
 from quorum.generator.tally import SampleTally
 from quorum.models import Completion, Sampler, SamplingParams
-from quorum.models.model_folder import read_card
-from quorum.models.prompts import SolutionPrompt
-from quorum.problems import ProblemRow, read_problems
+from quorum.problems import ProblemRow
 from quorum.runs.batches import Backend, Chunk, here, make_rows
 from quorum.runs.resuming import lines_hash
 from quorum.samples import Row
-
-
-def held_out_problems(path: Path, *, limit: int) -> tuple[ProblemRow, ...]:
-    """The first problems of a file that have an expected answer.
-
-    Raises:
-        InputError: the file cannot be read, or no problem in it has an expected answer.
-    """
-    rows = (row for row in read_problems([path]) if row.expected_answer is not None)
-    problems = tuple(itertools.islice(rows, limit))
-    if not problems:
-        raise InputError(f"{path}: no problem has an `expected_answer`.")
-    return problems
-
-
-def ids_and_texts(problems: Sequence[ProblemRow]) -> list[tuple[str, str]]:
-    return [(problem.id, problem.problem) for problem in problems]
-
-
-def greedy_accuracy(model: Path, problems: Sequence[ProblemRow], *, max_tokens: int) -> float:
-    """The share of problems whose greedy solution is correct; see `pass_rate`."""
-    return pass_rate(model, problems, SamplingParams(temperature=0.0, max_tokens=max_tokens))
-
-
-def pass_rate(model: Path, problems: Sequence[ProblemRow], params: SamplingParams, *, num_samples: int = 1) -> float:
-    """Pass@N: the share of problems that at least one of N samples solves.
-
-    Args:
-        model: a model folder with its card.
-        problems: with expected answers.
-    """
-    from quorum.models.loading import load_model  # needs PyTorch, which sampling from a server does not
-    from quorum.models.transformers_engine import TransformersEngine
-
-    engine = TransformersEngine(load_model(str(model), kind="generator"))
-    prompt = SolutionPrompt.from_card(read_card(model))
-    rows = sample_rows(engine, problems, SamplingPlan(num_samples=num_samples, params=params, prompt=prompt))
-    return len({row.id for row in rows if row.symbolic_correct}) / len(problems)
 
 
 def sample_file(

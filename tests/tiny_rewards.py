@@ -18,7 +18,7 @@ from quorum.evaluator.step_tags import BAD, GOOD, tagged
 from quorum.models.loading import load_model
 from tests.tiny_models import save_tiny_model, tiny_tokenizer
 
-KINDS = ("one label", "two labels", "token labels", "marked steps", "step tags", "rewards of tokens")
+KINDS = ("one label", "two labels", "token labels", "marked steps", "step tags", "rewards of tokens", "value head")
 
 
 def save_tiny_reward(folder: Path, kind: str, *, seed: int = 0, chat: bool = True, **config: Any) -> Path:
@@ -33,6 +33,12 @@ def save_tiny_reward(folder: Path, kind: str, *, seed: int = 0, chat: bool = Tru
         factory.from_config(shape).save_pretrained(folder)
     elif kind == "step tags":
         _write_verdicts(folder, tokenizer)
+    elif kind == "value head":
+        weights = load_file(folder / "model.safetensors")
+        torch.manual_seed(seed)
+        head = torch.nn.Linear(weights["model.embed_tokens.weight"].shape[1], 1).state_dict(prefix="v_head.summary.")
+        save_file(weights | head, folder / "model.safetensors", metadata={"format": "pt"})
+        _change_config(folder, architectures=["Qwen2ForPrmModel"])
     else:
         is_process = kind == "marked steps"
         tokenizer.add_special_tokens({"additional_special_tokens": [STEP_MARKER]})

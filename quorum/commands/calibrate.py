@@ -52,6 +52,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add_size_arguments(parser)
     add_device_argument(parser)
+    parser.add_argument(
+        "--precision", choices=("fp32", "bf16"), help="of the evaluator (default: bf16 on a GPU, fp32 on a CPU)"
+    )
     add_limit_argument(parser)
     add_unlabelled_argument(parser)
     add_grade_arguments(parser)
@@ -94,7 +97,7 @@ def run(args: argparse.Namespace) -> int:
     labelled = {graded.problem.id for graded in grade(rows).problems}  # finds bad input before the long scoring
     check_size(len(labelled))
     rows = [row for row in rows if row.id in labelled]
-    evaluator = load_evaluator(str(args.evaluator), device=args.device, calibrated=False)
+    evaluator = load_evaluator(str(args.evaluator), device=args.device, precision=args.precision, calibrated=False)
     with Progress(len(rows), "rows", doing="scoring", quiet=args.quiet) as progress:
         scored = scored_rows(evaluator, rows, on_rows=progress.add)
     calibration = calibrate(
@@ -108,7 +111,9 @@ def run(args: argparse.Namespace) -> int:
     )
     score: Literal["steps"] | None = "steps" if getattr(evaluator, "scores_steps", False) else None
     card = read_card(args.evaluator) or ModelCard(kind="evaluator", prompt=DEFAULT_VERDICT.template, score=score)
-    write_card(card.model_copy(update={"calibration": calibration.model_dump(mode="json")}), args.evaluator)
+    used = getattr(evaluator, "format", None) or getattr(getattr(evaluator, "model", None), "format", None)
+    changes = {"calibration": calibration.model_dump(mode="json"), "reward_format": used and used.name}
+    write_card(card.model_copy(update=changes), args.evaluator)
     for line in _as_text(calibration):
         print(inert(line), file=sys.stderr)
     return 0

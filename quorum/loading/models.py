@@ -42,7 +42,6 @@ EMBEDDED = "embedded"
 REAL_MODEL = "Qwen/Qwen2.5-1.5B-Instruct"  # runs on a laptop
 REMOTE = ("openai:", "http://", "https://")
 MAX_COPIED = 1_000_000_000  # parameters
-DEFAULT_STEP_SCORE: StepScore = "last"
 _HOST_AND_PORT = re.compile(r"[\w.-]+:\d+\b")
 EMBEDDED_MODELS = Path(str(files("quorum.embedded")))  # a folder for each kind of model
 
@@ -155,14 +154,17 @@ def _loaded(
     path: str, *, device: str | None, precision: Precision | None, calibrated: bool, step_score: StepScore | None
 ) -> Evaluator:
     """The evaluator that runs a reward model or a language model in this process."""
-    from quorum.evaluator.reward_models import RewardModel, is_reward_model
+    from quorum.evaluator.reward_heads import is_reward_model
+    from quorum.evaluator.reward_models import RewardModel
     from quorum.evaluator.scoring import Scorer
     from quorum.models.loading import evaluator_precision
 
     precision = precision or evaluator_precision(device)
+    card = model_card(path, "evaluator") if calibrated else None
+    as_calibrated: StepScore | None = "last" if card and card.calibration and card.reward_format is None else None
     kind = RewardModel if is_reward_model(path) else Scorer
     evaluator = kind.from_pretrained(
-        path, device=device, precision=precision, calibrated=calibrated, step_score=step_score or DEFAULT_STEP_SCORE
+        path, device=device, precision=precision, calibrated=calibrated, step_score=step_score or as_calibrated
     )
     if step_score is not None:
         if not evaluator.scores_steps:
@@ -189,7 +191,7 @@ def _served(name: str, *, step_score: StepScore | None) -> Evaluator:
 
 def _check_writes(path: str) -> None:
     """Refuse a reward model that vLLM is to run in this process."""
-    from quorum.evaluator.reward_models import is_reward_model
+    from quorum.evaluator.reward_heads import is_reward_model
 
     if is_reward_model(path):
         raise InputError(

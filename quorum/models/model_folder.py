@@ -44,6 +44,8 @@ class ModelCard(BaseModel):
         probed_model: for a probe, the folder or hub name of the model that it reads; None for other evaluators.
         label_audit: results of the label audit (evaluators).
         calibration: how raw scores become probabilities, and the thresholds for a given risk (evaluators).
+        reward_format: the format in which a published reward model was calibrated. A calibration without it was made
+            with the last step's score and without a system message, and is used so.
         recipe: the resolved recipe of the training run.
         figures: measured results, by name.
     """
@@ -60,6 +62,7 @@ class ModelCard(BaseModel):
     probed_model: str | None = None
     label_audit: dict[str, Any] | None = None
     calibration: dict[str, Any] | None = None
+    reward_format: str | None = None
     recipe: dict[str, Any] | None = None
     figures: dict[str, Any] | None = None
 

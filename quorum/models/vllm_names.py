@@ -16,10 +16,11 @@ def split_vllm(name: str) -> tuple[str, dict[str, Any]]:
     Values are JSON, Python's True, False and None, or else text.
     """
     model = name.removeprefix(VLLM)
-    if model == name or os.path.exists(model):
-        return model, {}
-    model, *parts = _OPTION.split(model)
-    return model, {key.replace("-", "_"): _value(text) for key, text in zip(parts[::2], parts[1::2], strict=True)}
+    ends = [] if model == name else [*(option.start() for option in _OPTION.finditer(model)), len(model)]
+    end = max((end for end in ends if os.path.exists(model[:end])), default=min(ends, default=len(model)))
+    _, *parts = _OPTION.split(model[end:])  # a folder may have a name such as `run,lr=0.1`
+    options = zip(parts[::2], parts[1::2], strict=True)
+    return model[:end], {key.replace("-", "_"): _value(text) for key, text in options}
 
 
 def vllm_name(model: str, options: Mapping[str, Any]) -> str:

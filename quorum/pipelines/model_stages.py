@@ -24,7 +24,6 @@ from pydantic import BaseModel, Field, NonNegativeInt, PositiveFloat, PositiveIn
 import quorum.evaluator.train
 import quorum.generator.ssft.train
 from quorum.config import check_recipe, load_recipe, write_recipe
-from quorum.errors import InputError
 from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.evaluator.scored_files import rows_to_score, score_file
 from quorum.generator.sample_batch import SamplingPlan
@@ -51,6 +50,7 @@ from quorum.samples import read_rows
 from quorum.samples.by_problem import StoredRows
 from quorum.samples.write import atomic_folder
 from quorum.terminal import Progress
+from quorum.training.settings import MEMORY_SETTINGS
 
 OptionsT = TypeVar("OptionsT", bound=PromptOptions)
 Sources = Mapping[str, Path | Stage]
@@ -62,7 +62,6 @@ VLLM_HELP = (
 )
 # Settings of `run` that depend on the device if they are unset, with the values that name a stage's folder then
 BY_DEVICE = {"precision": "fp32", "save_precision": "fp32", "gradient_checkpointing": False}
-MEMORY_SETTINGS = ("batch.micro_tokens", "run.gradient_checkpointing")
 
 
 class SamplesSection(PromptOptions):
@@ -119,19 +118,8 @@ def _runs_in_place() -> bool:
     return num_processes() == num_launched() == 1 and not visible_gpus()
 
 
-def check_processes(recipes: Mapping[str, SsftRecipe | EvaluatorRecipe | None]) -> None:
-    """Check before a long run that each training in it can use all processes.
-
-    Args:
-        recipes: by their place in the pipeline's recipe.
-
-    Raises:
-        InputError: there are several processes, but no DeepSpeed configuration for one of the trainings.
-    """
-    missing = [name for name, recipe in recipes.items() if recipe is not None and recipe.run.deepspeed is None]
-    if missing and (number := max(num_launched(), num_processes())) > 1:
-        options = " ".join(f"--set {name}.run.deepspeed.zero_optimization.stage=2" for name in missing)
-        raise InputError(f"training with {number} processes needs a DeepSpeed configuration. Add {options}")
+def check_processes(recipes: object) -> None:
+    """Nothing is left to check: several processes use ZeRO-2 by default."""
 
 
 def place_model(model: Path, folder: Path) -> None:

@@ -168,11 +168,3 @@ def test_refuses_to_train_on_test_problems(
     assert main(COMMAND) == 2
     assert f"{trained} contains" in capsys.readouterr().err
     assert not (folder / "out" / "stages").exists()
-
-
-def test_several_processes_need_deepspeed(
-    folder: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setenv("LOCAL_WORLD_SIZE", "2")
-    assert main(COMMAND) == 2
-    assert f"Add --set {' --set '.join(DEEPSPEED)}" in capsys.readouterr().err

@@ -11,10 +11,10 @@ from pydantic import Field, NonNegativeInt
 
 import quorum.generator.self_sampling.train
 from quorum.config import Section, check_recipe, resolved
-from quorum.generator.sampling import held_out_problems
 from quorum.generator.self_sampling.recipe import EvaluationSection, Objective, SelfSamplingRecipe
 from quorum.generator.self_sampling.report import evaluate
 from quorum.generator.ssft.recipe import SsftRecipe
+from quorum.generator.validation import held_out_problems
 from quorum.lab.studies.problems import ProblemsSection, base_stages
 from quorum.models.loading import load_model
 from quorum.models.prompts import SolutionPrompt

@@ -11,7 +11,7 @@ from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
 from quorum.models.options import PromptOptions
 from quorum.models.prompts import uses_chat
-from quorum.pipelines.model_stages import check_processes, place_model
+from quorum.pipelines.model_stages import place_model
 from quorum.pipelines.self_training.analysis import (
     analyse,
     best_round,
@@ -47,7 +47,6 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
         InputError: the recipe, a file that it names or the folder is invalid.
         QuorumError: no sample is worth learning from, or the disk cannot be written.
     """
-    check_processes({"supervised": recipe.supervised, "training": recipe.training})
     recipe = with_problem_files(recipe)
     card = None if recipe.model is None else model_card(recipe.model, "generator")
     _check_prompt(recipe, card)
