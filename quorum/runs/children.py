@@ -30,7 +30,7 @@ def start_child(
     `(False, error)`. It is never a fork of this process, which would copy the locks that other threads hold.
 
     Args:
-        environment: variables to set, in addition to those of this process.
+        environment: all its variables.
         preload: modules that take seconds to import. Without a GPU, one process imports them, and the children are
             forks of it; CUDA does not survive a fork. Such children only get functions of Quorum, so they do not import
             the main script, which therefore needs no `if __name__ == "__main__"`.
@@ -41,7 +41,7 @@ def start_child(
         context = multiprocessing.get_context("forkserver")
         context.set_forkserver_preload(list(preload))
     pipe, child_pipe = context.Pipe()
-    process = context.Process(target=_serve, args=(child_pipe, {**os.environ, **environment}))
+    process = context.Process(target=_serve, args=(child_pipe, dict(environment)))
     with contextlib.nullcontext() if preload is None else _without_main():
         process.start()
     child_pipe.close()

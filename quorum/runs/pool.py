@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import time
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -22,6 +23,8 @@ Result = TypeVar("Result")
 
 PENDING_PER_WORKER = 4  # enough to keep a worker busy, few enough to bound the memory of a long stream
 MOST_DEATHS = 3  # workers that one item may kill before the pool gives up on it
+# What torchrun sets. A worker is no rank, and vLLM would wait for torchrun's store if it saw these.
+_RANK = re.compile(r"(LOCAL_|GROUP_|ROLE_)?(RANK|WORLD_SIZE)$|MASTER_(ADDR|PORT)$|TORCHELASTIC_")
 
 _Numbered = tuple[int, Item]
 
@@ -140,7 +143,7 @@ class Pool:
         if len(self._workers) >= self._num_workers - self.takes_part:
             return None
         slot = min(set(range(self._num_workers)) - {worker.slot for worker in self._workers})
-        environment = {THREADS: os.environ.get(THREADS, "1")}
+        environment = {THREADS: "1", **{name: value for name, value in os.environ.items() if not _RANK.match(name)}}
         if self._gpus:
             environment[VISIBLE] = ",".join(gpus_of_worker(slot, self._num_workers, self._gpus))
         self._workers.append(_Worker(*start_child(environment, preload=self._preload), slot))

@@ -84,7 +84,7 @@ def run_on_ranks(work: Callable[[], Result], *, num_ranks: int) -> Result:
     children: list[tuple[BaseProcess, Connection]] = []
     try:
         for place in places:
-            children.append(start_child({**shared, **place}, preload=PRELOAD))
+            children.append(start_child({**os.environ, **shared, **place}, preload=PRELOAD))
             children[-1][1].send((operator.call, work))
         result: Result = _results(children)[0]
         wait_for_all()  # the ranks of other launched processes may still need this one

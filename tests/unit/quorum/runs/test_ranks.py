@@ -58,6 +58,14 @@ def test_each_worker_sees_only_its_own_gpus():
         assert set(pool.map(own_gpus, range(4))) == {"4,5", "6,7"}
 
 
+def test_a_worker_under_torchrun_is_no_rank(monkeypatch):
+    names = ["RANK", "LOCAL_WORLD_SIZE", "MASTER_PORT", "TORCHELASTIC_USE_AGENT_STORE", "RANKING"]
+    for name in names:
+        monkeypatch.setenv(name, "1")
+    with Pool(2) as pool:
+        assert list(pool.map(os.getenv, names)) == [None, None, None, None, "1"]
+
+
 @pytest.mark.parametrize(("num_workers", "shares"), [(3, ["a", "b", "c"]), (6, ["a", "b", "c", "d", "a", "b"])])
 def test_workers_take_turns_on_the_gpus(num_workers, shares):
     assert ["".join(gpus.gpus_of_worker(worker, num_workers, "abcd")) for worker in range(num_workers)] == shares
