@@ -9,13 +9,12 @@ import json
 import select
 import threading
 import time
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Collection, Generator, Iterator
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 MODEL = "recorded"
-TICK_S = 0.02  # between two pieces of a text
 
 
 @dataclass
@@ -25,12 +24,16 @@ class RecordedServer:
     Attributes:
         recording: the text and its number of tokens, for a user's message and a seed.
         speed: tokens per second of each request.
+        tick_s: between two pieces of a text.
+        cut_off: seeds whose texts ended at a token limit when they were recorded.
         num_tokens: generated so far, for finished and cancelled requests.
         num_running, most_running, num_cancelled: of requests.
     """
 
     recording: Callable[[str, int], tuple[str, int]]
     speed: float
+    tick_s: float = 0.02
+    cut_off: Collection[int] = ()
     url: str = ""
     num_tokens: int = 0
     num_running: int = 0
@@ -42,7 +45,7 @@ class RecordedServer:
     def running(self) -> Iterator["RecordedServer"]:
         """Serve on a free port while the block runs."""
         server = _Server(("127.0.0.1", 0), type("Handler", (_Handler,), {"recorded": self}))
-        thread = threading.Thread(target=server.serve_forever, args=(TICK_S,))
+        thread = threading.Thread(target=server.serve_forever, args=(0.02,))
         thread.start()
         self.url = f"http://127.0.0.1:{server.server_port}/v1"
         try:
@@ -65,14 +68,19 @@ class _Handler(BaseHTTPRequestHandler):
         self._send_json({"data": [{"id": MODEL, "owned_by": "vllm"}]})  # which takes any number of requests
 
     def do_POST(self) -> None:
-        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        length = int(self.headers.get("Content-Length", 1))
+        content = self.rfile.read(length)
+        if len(content) < length:  # cancelled while it was sent
+            return
+        body = json.loads(content)
         if not self.path.endswith("/chat/completions"):
             self.send_error(404)
             return
         message = body["messages"][-1]["content"]
         text, whole = self.recorded.recording(message, body.get("seed", 0))
         num_tokens = min(whole, body.get("max_tokens") or whole)
-        text, reason = text[: len(text) * num_tokens // whole], "stop" if num_tokens == whole else "length"
+        text = text[: len(text) * num_tokens // whole]
+        reason = "length" if num_tokens < whole or body.get("seed") in self.recorded.cut_off else "stop"
         usage = {"prompt_tokens": len(message.split()), "completion_tokens": num_tokens}
         with contextlib.suppress(ConnectionError), contextlib.closing(self._generate(text, num_tokens)) as pieces:
             if not body.get("stream"):
@@ -95,7 +103,7 @@ class _Handler(BaseHTTPRequestHandler):
         share = 0.0
         try:
             while share < 1:
-                wait_s = min(TICK_S, max(0.0, start_s + duration_s - time.monotonic()))
+                wait_s = min(recorded.tick_s, max(0.0, start_s + duration_s - time.monotonic()))
                 has_left = bool(select.select([self.connection], [], [], wait_s)[0])
                 before, share = share, min(1.0, (time.monotonic() - start_s) / duration_s)
                 if has_left:

@@ -3,14 +3,22 @@
 QUORUM_TEST_SERVER=http://127.0.0.1:8000/v1 pytest tests/contract/test_real_server.py
 """
 
+import contextlib
 import math
 import os
+import re
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from urllib.error import HTTPError
+from urllib.request import urlopen
 
 import pytest
 
 from quorum.errors import InputError
 from quorum.models import Request, SamplingParams
 from quorum.models.openai_engine import OpenAIEngine
+from quorum.models.slots import Slots
+from tests.processes import wait_until
 
 URL = os.environ.get("QUORUM_TEST_SERVER", "")
 QUESTION = "What is 2 + 3? Put your final answer within \\boxed{}."
@@ -61,3 +69,26 @@ def test_scores_the_likely_next_tokens() -> None:
     assert found is not None
     eight, nine = map(math.exp, found)
     assert 1 > eight > nine > 0
+
+
+def test_cancelled_samples_free_their_slots() -> None:
+    """For llama.cpp with --metrics, and vLLM. The samples would run to the end of the context."""
+    endless = SamplingParams(temperature=0.7, max_tokens=100_000, extra_body={"ignore_eos": True})
+    engine, slots = OpenAIEngine(URL), Slots(4)
+    if _num_running() is None:
+        pytest.skip("the server has no /metrics")
+    with ThreadPoolExecutor(1) as thread:
+        found = thread.submit(list, engine.sample([replace(REQUEST, seeds=tuple(range(8)), slots=slots)], endless))
+        try:
+            wait_until(lambda: _num_running() == 4)
+        finally:
+            slots.cancel()
+    assert [completion.finish_reason for completion in found.result()] == ["cancelled"] * 4
+    wait_until(lambda: _num_running() == 0)
+
+
+def _num_running() -> float | None:
+    with contextlib.suppress(HTTPError), urlopen(URL.removesuffix("/v1") + "/metrics") as reply:
+        found = re.search(r"^\w+:(?:requests_processing|num_requests_running)\S* (\S+)", reply.read().decode(), re.M)
+        return None if found is None else float(found[1])
+    return None

@@ -1,0 +1,179 @@
+"""What races save on samples of recent models, and whether live runs agree with their replay.
+
+    python -m quorum.lab.studies.race savings    # a table of docs/planning.md; a few minutes
+    python -m quorum.lab.studies.race live
+
+`savings` runs the planner on each set. Adaptive-Consistency (arXiv:2305.11860) and the smaller vote get the tokens of
+the planner's pick, by interpolation between their thresholds and sizes.
+
+`live` lets the solver draw the same samples from a server that streams them at a set speed.
+"""
+
+import sys
+import time
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+
+import numpy as np
+
+from quorum.answers import Grade, grade
+from quorum.api.sample_data import grade_samples
+from quorum.api.solving import Solver
+from quorum.lab.studies.public_data import data_file
+from quorum.lab.studies.recorded_server import RecordedServer
+from quorum.reranking.excerpts import TRAINING_CHARS
+from quorum.reranking.formatting import percent, points
+from quorum.reranking.grading import GradedProblem
+from quorum.reranking.learned.cross_validation import cross_validate
+from quorum.reranking.learned.training import train
+from quorum.reranking.planning.costs import count_tokens
+from quorum.reranking.planning.picking import Goal, Picker
+from quorum.reranking.planning.planner import STOP_RULES, make_plans
+from quorum.reranking.planning.plans import Plan, full_vote
+from quorum.reranking.stopping.replay import replay
+from quorum.reranking.stopping.rules import Watch, parse_rule
+from quorum.reranking.stopping.timeline import Games
+from quorum.reranking.strategies import VOTE
+from quorum.seeds import sample_seed
+from quorum.types import Candidate, FloatArray, Problem
+
+SETS = {
+    "aime_hmmt_qwen3_1.7b_k128": "Qwen3-1.7B, AIME and HMMT",
+    "aime_hmmt_qwen3_4b_k128": "Qwen3-4B, AIME and HMMT",
+    "amc40_grok3mini_k32": "grok-3-mini, AMC",
+    "amc_aime70_llama32_3b_rl_k50": "Llama 3B after RL, AMC and AIME",
+    "amc_aime70_qwen25math_1p5b_k64_t06": "Qwen2.5-Math-1.5B, AMC and AIME",
+    "dapo128_gptoss20b_k32": "gpt-oss-20b, DAPO-Math",
+    "math100_llama31_8b_k32": "Llama-3.1-8B, MATH",
+    "math100_r1_llama8b_k32_long": "R1-Distill-Llama-8B, MATH",
+}
+MAX_SAMPLES = 64
+THRESHOLDS = (0.7, 0.8, 0.9, 0.95, 0.98, 0.995)  # of Adaptive-Consistency
+NUM_ORDERS = 16
+RACE = "race:3:8"
+LIVE_SETS = ("aime_hmmt_qwen3_4b_k128", "math100_r1_llama8b_k32_long")
+LIVE_PROBLEMS, LIVE_SAMPLES, LIVE_THREADS = 30, 32, 10
+SAMPLE_S, TICK_S = 15.0, 0.3  # for a sample of average length, and between its pieces
+
+
+def read(name: str, *, page_bytes: int = 0) -> Sequence[GradedProblem]:
+    path = data_file(f"modern/{name}.jsonl.gz")
+    return grade_samples(path, excerpts=TRAINING_CHARS, page_bytes=page_bytes).graded.problems
+
+
+def savings_table() -> Iterator[str]:
+    """Each cell has the change in accuracy in points, the share of the tokens, and the multiple of the wait."""
+    columns = ("held out", "Adaptive-Consistency", "smaller vote", "`race`", "`race`, reranker", "`budget:0.05`")
+    yield f"| samples | vote, % | pick | {' | '.join(columns)} |"
+    yield "| --- | ---: | --- |" + " ---: |" * 6
+    all_cells = []
+    for name, title in SETS.items():
+        problems = read(name)
+        n = min(MAX_SAMPLES, *(len(problem.candidates) for problem in problems))
+        reranker = cross_validate(problems, sizes=[n])
+        plans = make_plans(problems, sizes=range(1, n + 1), stops=[*STOP_RULES, RACE], reranker=reranker)
+        picker, vote, named = Picker(plans, Goal()), full_vote(plans), {plan.name: plan for plan in plans}
+        pick, held_out = picker.pick(), picker.held_out(seed=0)
+        assert pick is not None
+        assert held_out is not None
+        votes = [_against(plan, vote) for plan in plans if (plan.strategy, plan.stop) == (VOTE, None)]
+        adaptive, budget = _in_order(problems, vote)
+        cells = [
+            np.array([held_out.difference, held_out.price, held_out.wait]),
+            _at_tokens(adaptive, held_out.price),
+            _at_tokens(votes, held_out.price),
+            _against(named[f"Maj1@{n} {RACE}"], vote),
+            _against(named[f"Reranker@{n} {RACE}"], vote),
+            budget,
+        ]
+        all_cells.append(cells)
+        yield f"| {title}, {n} | {percent(vote.accuracy)} | {pick.name} | {' | '.join(map(_cell, cells))} |"
+    yield f"| **mean** | | | {' | '.join(map(_cell, np.mean(all_cells, axis=0)))} |"
+
+
+def _against(plan: Plan, vote: Plan) -> FloatArray:
+    return np.array([plan.accuracy - vote.accuracy, plan.price / vote.price, plan.wait])
+
+
+def _in_order(problems: Sequence[GradedProblem], vote: Plan) -> tuple[list[FloatArray], FloatArray]:
+    """Adaptive-Consistency at each threshold, which draws one sample at a time, and `budget:0.05` in its slots."""
+    counts, found = count_tokens(problems), []
+    assert counts.lengths is not None
+    games = Games(problems, counts.lengths, budget=vote.n, num_orders=NUM_ORDERS, seed=0)
+    rules = [parse_rule(text) for text in (*(f"beta:{c}" for c in THRESHOLDS), "budget:0.05")]
+    for one in replay(problems, rules, budget=vote.n, num_orders=NUM_ORDERS):
+        slots = Watch(one.rule, strategy=VOTE, budget=vote.n, scored=False).num_slots if one.rule.is_guaranteed else 1
+        spent = games.in_order(one.used.ravel(), slots)
+        tokens, wait = counts.total(spent.tokens, spent.started) / vote.price, spent.wait.mean() / games.vote_waits[-1]
+        found.append(np.array([(one.correct - one.full_correct).mean(), tokens, wait]))
+    return found[:-1], found[-1]
+
+
+def _at_tokens(cells: Sequence[FloatArray], share: float) -> FloatArray:
+    columns = np.array(cells).T
+    return np.array([np.interp(share, columns[1], column) for column in columns])
+
+
+def _cell(cell: FloatArray) -> str:
+    return f"{points(cell[0])}, {cell[1]:.0%}, {cell[2]:.1f}x"
+
+
+def live_table() -> Iterator[str]:
+    """Live runs as multiples of their replay."""
+    yield "| samples | rule | tokens that the server generated | tokens in `usage` | time | same outcome |"
+    yield "| --- | --- | ---: | ---: | ---: | ---: |"
+    for name in LIVE_SETS:
+        problems = read(name, page_bytes=2**28)
+        for stop, learned_from in ((RACE, ()), (RACE, problems[LIVE_PROBLEMS:]), ("budget:0.05", ())):
+            *ratios, same = live_run(problems[:LIVE_PROBLEMS], stop, learned_from)
+            rule = f"`{stop}`{' with a reranker' * bool(learned_from)}"
+            yield f"| {SETS[name]} | {rule} | {' | '.join(f'{ratio:.2f}' for ratio in ratios)} | {same:.0%} |"
+
+
+def live_run(problems: Sequence[GradedProblem], stop: str, learned_from: Sequence[GradedProblem]) -> list[float]:
+    """Generated tokens, reported tokens and time, divided by the replay's; and how often both are right or wrong."""
+    lengths = [own.round().clip(min=1) for own in count_tokens(problems).lengths or ()]
+    games = Games(problems, lengths, budget=LIVE_SAMPLES, num_orders=1, seed=0)
+    drawn = {
+        sample_seed(0, problem.problem.id, sample): (problem.candidates[i], int(own[i]))
+        for problem, own, positions_N in zip(problems, lengths, games.positions_QN, strict=True)
+        for sample, i in enumerate(positions_N)
+    }
+    recordings = {seed: (_text(*found), found[1]) for seed, found in drawn.items()}
+    cut_off = {seed for seed, (candidate, _) in drawn.items() if candidate.is_cut_off}
+    reranker, rule = train(learned_from) if learned_from else None, parse_rule(stop)
+    if rule.parameter is not None and rule.slots is not None:
+        scores = reranker and [
+            np.array(reranker.score_candidates(p.problem.text, p.candidates), dtype=float) for p in problems
+        ]
+        right_P1, spent = games.race(rule.parameter, rule.slots, scores)
+    else:
+        (found,) = replay(problems, [rule], budget=LIVE_SAMPLES, num_orders=1)
+        slots = Watch(rule, strategy=VOTE, budget=LIVE_SAMPLES, scored=False).num_slots
+        right_P1, spent = found.correct, games.in_order(found.used.ravel(), slots)
+    speed = float(np.concatenate(lengths).mean()) / SAMPLE_S
+    with RecordedServer(lambda _, seed: recordings.get(seed, ("1", 1)), speed, TICK_S, cut_off).running() as server:
+        solver = Solver(server.url, reranker or "none", n=LIVE_SAMPLES, stop=stop, max_tokens=10**6)
+        solver.solve("Load the client.")
+
+        def solve(problem: GradedProblem) -> tuple[int, float, bool]:
+            start_s = time.monotonic()
+            found = solver.solve(Problem(problem.problem.id, problem.problem.text or problem.problem.id))
+            is_right = grade(candidate=found.answer, expected=problem.problem.expected_answer or "") is Grade.EQUAL
+            return found.usage.completion_tokens, time.monotonic() - start_s, is_right
+
+        with ThreadPoolExecutor(LIVE_THREADS) as threads:
+            tokens_P, seconds_P, is_right_P = np.array(list(threads.map(solve, problems))).T
+    tokens = spent.tokens.sum()
+    same = 1 - np.abs(is_right_P - right_P1[:, 0]).mean()
+    return [server.num_tokens / tokens, tokens_P.sum() / tokens, seconds_P.sum() * speed / spent.wait.sum(), same]
+
+
+def _text(candidate: Candidate, num_tokens: int) -> str:
+    """The recorded solution; where there is none, a word for each token and the recorded answer."""
+    return candidate.generation or "so " * num_tokens + (f"\\boxed{{{candidate.answer}}}" if candidate.answer else "")
+
+
+if __name__ == "__main__":
+    for line in {"savings": savings_table, "live": live_table}[sys.argv[1] if sys.argv[1:] else "savings"]():
+        print(line, flush=True)

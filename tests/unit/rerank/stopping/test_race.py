@@ -1,0 +1,205 @@
+"""The race and the rules in slots: by cases worked out on paper, and live runs against their replay."""
+
+import threading
+from dataclasses import dataclass, replace
+
+import numpy as np
+import pytest
+
+from quorum.errors import InputError, QuorumError
+from quorum.lab.studies.recorded_server import RecordedServer
+from quorum.models import Completion, SamplingParams
+from quorum.models.openai_engine import OpenAIEngine
+from quorum.models.slots import SampleQueue
+from quorum.reranking.grading import GradedProblem
+from quorum.reranking.solution import RaceStanding, SampleCancelled, SampleDrawn, SamplesStarted, solution_text
+from quorum.reranking.solver import ProblemSolver, SolveOptions
+from quorum.reranking.stopping.race import Race
+from quorum.reranking.stopping.replay import replay
+from quorum.reranking.stopping.rules import Watch, parse_rule
+from quorum.reranking.stopping.timeline import Games
+from quorum.seeds import sample_seed
+from quorum.types import Candidate, Problem
+from tests.processes import wait_until
+
+PROBLEM = Problem("p", "What is 2 + 3?", "0")
+
+
+@dataclass
+class Clocked:
+    """An engine whose samples, (answer, tokens) each, run at one token a tick. The answer "failed" fails."""
+
+    samples: list
+    now: int = 0
+    name = "clocked"
+    has_slots = True
+
+    def sample(self, requests, params):
+        queue, starts = SampleQueue(requests[0]), {}
+        while not queue.is_done:
+            starts |= dict.fromkeys(queue.take(), self.now)
+            if queue.is_cancelled:
+                yield from (Completion(0, i, "", self.now - start, 3, "cancelled") for i, start in starts.items())
+                return
+            i = min(starts, key=lambda i: starts[i] + self.samples[i][1])
+            answer, num_tokens = self.samples[i]
+            self.now = starts.pop(i) + num_tokens
+            queue.finish()
+            text = "" if answer is None else f"sample {i} #### {answer}"
+            yield Completion(0, i, text, num_tokens, 3, "error" if answer == "failed" else "stop")
+
+
+@dataclass
+class Scores:
+    by_sample: list
+    name = "scores"
+    num_tokens = 0
+
+    def score(self, problem, solutions):
+        return [self.by_sample[int(text.split()[1])] for text in solutions]
+
+
+def solver(engine, stop, n, evaluator=None):
+    options = SolveOptions(num_samples=n, params=SamplingParams(max_tokens=10**6), stop=parse_rule(stop))
+    return ProblemSolver(engine, evaluator, options=options)
+
+
+def test_the_needed_lead_falls_as_samples_are_used_up():
+    race, found = Race(3.0, budget=12), []
+    for label in (0, 1, 0, None, 0):
+        race.add(label)
+        found.append((race.lead, round(race.needed, 9), race.reason))
+    assert found == [(1, 2.75, None), (0, 2.5, None), (1, 2.25, None), (1, 2, None), (2, 1.75, "settled")]
+
+
+def test_the_lead_is_in_votes_of_average_weight():
+    race = Race(3.0, budget=100)
+    for label, weight in ((0, 0.1), (0, 0.2), (1, 0.9)):
+        race.add(label, weight)
+    assert (race.leader, race.lead) == (1, pytest.approx((0.9 - 0.3) / 0.4))
+
+
+def test_a_race_without_votes_uses_its_budget():
+    race = Race(1.0, budget=2)
+    race.add(0, 0.0)
+    assert race.reason is None
+    race.add(None)
+    assert race.reason == "budget"
+
+
+@pytest.mark.parametrize(("text", "read"), [("race", "race:3:8"), ("race:2.5", "race:2.5:8"), ("race:4:1", "race:4:1")])
+def test_a_race_has_a_lead_and_slots(text, read):
+    assert str(parse_rule(text)) == read
+
+
+@pytest.mark.parametrize("text", ["race:", "race:0", "race:nan", "race:inf", "race:3:0", "race:3:2.5", "race:3:8:1"])
+def test_a_wrong_race_is_refused(text):
+    with pytest.raises(InputError, match="Write race, race:3 or race:3:8"):
+        parse_rule(text)
+
+
+def test_a_race_counts_votes_as_they_finish_and_cancels_the_rest():
+    """Samples 1 and 2 end at 10 and 30; 3 starts at 10 and 4 would start at 30."""
+    engine = Clocked([(7, 100), (5, 10), (5, 30), (7, 50), *[(7, 5)] * 12])
+    *events, last = solver(engine, "race:2:3", 16).events(PROBLEM)
+    assert [type(event) for event in events[:4]] == [SamplesStarted, SampleDrawn, RaceStanding, SamplesStarted]
+    assert [event for event in events if isinstance(event, SampleCancelled | RaceStanding)] == [
+        RaceStanding("5", 1, 1.875),
+        RaceStanding("5", 2, 1.75),
+        SampleCancelled(0, 30, False),
+        SampleCancelled(3, 20, False),
+    ]
+    solution, usage = last.solution, last.solution.usage
+    assert (solution.answer, solution.stopped, solution.degraded, solution.num_failed) == ("5", "settled", False, 0)
+    assert (usage.num_samples, usage.completion_tokens, usage.num_cancelled, usage.cancelled_tokens) == (2, 90, 2, 50)
+    assert "90 tokens generated, 50 of them in 2 cancelled samples" in solution_text(solution)
+    assert any("no guarantee" in note for note in solution.notes)
+
+
+def test_a_rule_with_a_guarantee_counts_in_order_and_keeps_its_slots_busy():
+    """The first four decide. While sample 0 runs, the short ones after them finish, and do not count."""
+    engine = Clocked([(7, 100), (7, 10), (7, 10), (7, 10), (7, 10), *[(5, 1)] * 3])
+    solution = solver(engine, "lossless", 8).solve(PROBLEM)
+    assert (solution.answer, solution.stopped, engine.now) == ("7", "decided", 100)
+    assert {candidate.answer for candidate in solution.candidates} == {"7"}
+    assert (solution.usage.completion_tokens, solution.usage.num_samples + solution.usage.num_cancelled) == (143, 8)
+
+
+@pytest.mark.parametrize("stop", ["race", "lossless"])
+def test_failed_samples_are_replaced(stop):
+    solution = solver(Clocked([("failed", 1)] * 3 + [(5, 10)] * 13), stop, 16).solve(PROBLEM)
+    assert (solution.answer, solution.num_failed, solution.degraded) == ("5", 3, True)
+    with pytest.raises(QuorumError, match="all 4 samples failed"):
+        solver(Clocked([("failed", 1)] * 4), stop, 4).solve(PROBLEM)
+
+
+def test_an_engine_that_cannot_cancel_races_in_rounds():
+    class Plain:
+        name = "plain"
+
+        def sample(self, requests, params):
+            assert requests[0].slots is None
+            return (Completion(0, i, "#### 5", 2, 3, "stop") for i in range(len(requests[0].seeds)))
+
+    usage = solver(Plain(), "race:3:4", 32).solve(PROBLEM).usage
+    assert (usage.num_samples, usage.completion_tokens, usage.num_cancelled) == (4, 8, 0)
+
+
+@pytest.mark.parametrize(("stop", "is_weighted"), [("race:3:4", False), ("race:4:6", True), ("budget:0.05", False)])
+def test_the_replay_predicts_a_live_run_exactly(stop, is_weighted):
+    stream, rule, n = np.random.default_rng(0), parse_rule(stop), 20
+    for number in range(15):
+        labels = [None if label == 3 else label for label in stream.choice(4, n, p=[0.5, 0.25, 0.1, 0.15]).tolist()]
+        lengths, scores = stream.integers(1, 10**6, n), stream.random(n)
+        candidates = tuple(Candidate(i, None if label is None else str(label)) for i, label in enumerate(labels))
+        problem = GradedProblem(replace(PROBLEM, id=str(number)), candidates, tuple(labels), 0)
+        games = Games([problem], [lengths.astype(float)], budget=n, num_orders=1, seed=0)
+        order = games.positions_QN[0]
+        engine = Clocked([(labels[i], int(lengths[i])) for i in order])
+        solution = solver(engine, stop, n, Scores(scores[order].tolist()) if is_weighted else None).solve(PROBLEM)
+        if rule.is_race:
+            right, spent = games.race(rule.parameter, rule.slots, [scores] if is_weighted else None)
+            assert right.item() == (solution.answer == "0") or 0 < right.item() < 1
+        else:
+            (found,) = replay([problem], [rule], num_orders=1)
+            if solution.stopped != "settled":  # when a vote is decided depends on who would win a tie, which is random
+                continue
+            spent = games.in_order(found.used.ravel(), Watch(rule, strategy="maj1", budget=n, scored=False).num_slots)
+        usage = solution.usage
+        live = (usage.completion_tokens, engine.now, usage.num_samples + usage.num_cancelled)
+        assert live == (spent.tokens.item(), spent.wait.item(), spent.started.item())
+
+
+def recorded(samples):
+    by_seed = {sample_seed(0, PROBLEM.id, i): sample for i, sample in enumerate(samples)}
+    return RecordedServer(lambda _, seed: by_seed[seed], speed=1000)
+
+
+ENDLESS = ("word " * 10**6, 10**6)
+
+
+def test_a_server_stops_the_cancelled_samples():
+    with recorded([ENDLESS] * 2 + [("word " * 99 + "\\boxed{5}", 100)] * 2 + [ENDLESS] * 12).running() as server:
+        solution = solver(OpenAIEngine(server.url), "race:2:4", 16).solve(PROBLEM)
+        wait_until(lambda: server.num_running == 0)
+    assert (solution.answer, solution.usage.num_samples, solution.usage.is_estimated) == ("5", 2, True)
+    assert solution.usage.num_cancelled == 3
+    assert 200 < solution.usage.completion_tokens <= server.num_tokens
+    assert server.most_running <= 4
+    assert "about" in solution_text(solution)
+
+
+@pytest.mark.parametrize("by_closing", [True, False])
+def test_leaving_a_race_stops_its_samples(by_closing):
+    with recorded([("\\boxed{5}", 1)] + [ENDLESS] * 15).running() as server:
+        racing = solver(OpenAIEngine(server.url), "race:3:4", 16)
+        events = racing.events(PROBLEM)
+        next(event for event in events if isinstance(event, RaceStanding))
+        wait_until(lambda: server.num_running == 3)
+        if by_closing:
+            events.close()
+        else:
+            threading.Timer(0.05, racing.cancel).start()
+            *_, last = events
+            assert (last.solution.answer, last.solution.degraded) == ("5", True)
+        wait_until(lambda: server.num_running == 0)
