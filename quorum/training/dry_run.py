@@ -18,7 +18,7 @@ import torch
 from pydantic import BaseModel
 
 from quorum.training.deepspeed_config import deepspeed_config, zero_stage
-from quorum.training.fake_engine import FakeEngine, FakeValues, Memory, zero_memory
+from quorum.training.fake_engine import FakeEngine, Memory, zero_memory
 from quorum.training.passes import num_computed
 from quorum.training.processes import Process
 from quorum.training.run_folder import RunFolder
@@ -68,7 +68,7 @@ def estimate(make_job: MakeJob, recipe: TrainingRecipe, *, num_gpus: int) -> Est
         InputError: the real run would refuse the recipe, its data or its model.
     """
     process = Process(0, num_gpus, torch.device("cpu"), precision="bf16", is_dry=True)
-    with tempfile.TemporaryDirectory() as folder, FakeValues():  # type: ignore[no-untyped-call]
+    with tempfile.TemporaryDirectory() as folder:
         job = make_job(recipe, RunFolder(Path(folder)), process)
         session, steps = job.session, job.steps[: job.num_steps]
         units = [job.units(step) for step in steps]

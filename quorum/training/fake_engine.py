@@ -1,10 +1,9 @@
 """An engine without weights, which counts the memory of a step at full size on any machine.
 
-The weights are PyTorch's fake tensors, which have shapes but no values. Inputs stay real, so transformers builds the
-same attention masks as in a real run. What DeepSpeed holds is added by formula.
+The weights are fake tensors, which have shapes but no values. Inputs stay real, so transformers builds the same
+attention masks as in a real run. What DeepSpeed holds is added by formula.
 """
 
-import weakref
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -12,52 +11,13 @@ from typing import Any
 
 import torch
 from torch import Tensor, nn
-from torch._subclasses.fake_tensor import FakeTensor, FakeTensorMode
-from torch.utils._python_dispatch import TorchDispatchMode
-from torch.utils._pytree import tree_leaves
 from transformers import PreTrainedModel, PreTrainedTokenizerBase
 
 from quorum.errors import InputError
 from quorum.models.loading import language_model_class
+from quorum.training.fake_tensors import FakeTensor, TensorCounter
 from quorum.training.models import model_config
 from quorum.training.settings import ModelSection
-
-
-class TensorCounter(TorchDispatchMode):
-    """Counts the bytes of the live tensors, real or fake, that operations return in a `with` block.
-
-    Args:
-        ignored: tensors that do not count, and neither do their views.
-    """
-
-    def __init__(self, ignored: Iterable[Tensor] = ()) -> None:
-        super().__init__()  # type: ignore[no-untyped-call]
-        self.now = self.peak = 0
-        self._sizes = {tensor.untyped_storage()._cdata: 0 for tensor in ignored}
-
-    def __torch_dispatch__(self, func: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
-        result = func(*args, **(kwargs or {}))
-        for tensor in (result,) if isinstance(result, Tensor) else tree_leaves(result):
-            if isinstance(tensor, Tensor) and (storage := tensor.untyped_storage())._cdata not in self._sizes:
-                self._sizes[storage._cdata] = storage.nbytes()
-                self.now += storage.nbytes()
-                self.peak = max(self.peak, self.now)
-                weakref.finalize(storage, self._drop, storage._cdata)
-        return result
-
-    def _drop(self, key: int) -> None:
-        self.now -= self._sizes.pop(key)
-
-
-class FakeValues(TorchDispatchMode):
-    """In a `with` block, a fake tensor reads as 0, and writing one into a real tensor does nothing."""
-
-    def __torch_dispatch__(self, func: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
-        if types and func is torch.ops.aten._local_scalar_dense.default:
-            return 0.0 if args[0].is_floating_point() else False if args[0].dtype == torch.bool else 0
-        if types and func._schema.is_mutable and isinstance(args[0], Tensor) and not isinstance(args[0], FakeTensor):
-            return args[0]
-        return func(*args, **(kwargs or {}))
 
 
 def meta_model(section: ModelSection, tokenizer: PreTrainedTokenizerBase, *, dtype: torch.dtype) -> PreTrainedModel:
@@ -106,18 +66,17 @@ class FakeEngine:
         self.model = model
         self._config, self._num_ranks = config, num_ranks
         fakes: dict[Tensor, Any] = {}  # tied weights stay one tensor
-        with FakeTensorMode(allow_non_fake_inputs=True):
-            for module in model.modules():
-                for tensors in (module._parameters, module._buffers):
-                    for name, old in tensors.items():
-                        if old is not None:
-                            tensors[name] = fakes.setdefault(old, self._fake(old))
+        for module in model.modules():
+            for tensors in (module._parameters, module._buffers):
+                for name, old in tensors.items():
+                    if old is not None:
+                        tensors[name] = fakes.setdefault(old, self._fake(old))
 
     def _fake(self, old: Tensor) -> Tensor:
         if not isinstance(old, nn.Parameter):
-            return torch.empty(old.shape, dtype=old.dtype)
+            return FakeTensor.like(old, old.dtype)
         is_cast = self._config is not None and self._config["bf16"]["enabled"]
-        return nn.Parameter(torch.empty(old.shape, dtype=torch.bfloat16 if is_cast else old.dtype), old.requires_grad)
+        return nn.Parameter(FakeTensor.like(old, torch.bfloat16 if is_cast else old.dtype), old.requires_grad)
 
     def backward(self, loss: Tensor, *, last: bool) -> None:
         loss.backward()  # type: ignore[no-untyped-call]
@@ -156,7 +115,7 @@ class FakeEngine:
 
 
 def zero_memory(model: nn.Module, config: dict[str, Any], *, num_ranks: int, activations: float) -> Memory:
-    """The memory under DeepSpeed, during the passes or during the update, whichever needs more.
+    """The memory under DeepSpeed, during the passes or during an update or export, whichever needs more.
 
     Source: arXiv:1910.02054, section 5, and the buffers that DeepSpeed 0.19 allocates.
     """
@@ -165,17 +124,18 @@ def zero_memory(model: nn.Module, config: dict[str, Any], *, num_ranks: int, act
     num_all = sum(parameter.numel() for parameter in model.parameters())
     num_trained = sum(parameter.numel() for parameter in model.parameters() if parameter.requires_grad)
     largest = max(parameter.numel() for parameter in model.parameters())
+    largest_trained = max(parameter.numel() for parameter in model.parameters() if parameter.requires_grad)
     on_gpu = not _is_offloaded(zero, "offload_optimizer")
     weights = 0.0 if stage == 3 and _is_offloaded(zero, "offload_param") else size * num_all / shards[2]
     gradients = size * num_trained / shards[1] if on_gpu or stage < 2 else 0.0
     optimizer = on_gpu * (12 if stage else 8) * num_trained / shards[0]  # fp32 weights and Adam's two moments
     bucket = size * (zero.get("reduce_bucket_size", 5e8) if stage else min(num_trained, 5e8))
     in_passes = bucket * (2 if stage < 3 and zero.get("overlap_comm") else 1)
-    in_update = on_gpu * (4 * num_trained / shards[0] if stage else 0.0)  # the gradient in fp32
-    if stage == 3:
+    in_update = on_gpu * ((size + 4) * num_trained / shards[0] if stage else 0.0)  # the gradient, flat and in fp32
+    if stage == 3:  # an export gathers one weight at a time in fp32, through a second buffer
         in_passes += size * min(num_all, zero.get("stage3_max_live_parameters", 1e9) + largest)
-        in_update = bucket + min(in_update, 4 * zero.get("sub_group_size", 1e9))
-    in_passes += size * min(largest, num_trained)  # a gradient is copied to be reduced
+        in_update = bucket + max(min(in_update, (size + 4) * zero.get("sub_group_size", 1e9)), 8 * largest_trained)
+    in_passes += size * largest_trained  # a gradient is copied to be reduced
     if activations + in_passes > in_update:
         return Memory(weights, gradients, optimizer, activations, in_passes)
     return Memory(weights, gradients, optimizer, 0.0, in_update)
