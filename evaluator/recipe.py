@@ -1,11 +1,13 @@
 """The recipe for training an evaluator."""
 
+import json
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Literal, Self
 
-from pydantic import Field, NonNegativeFloat, PositiveInt, model_validator
+from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
 
-from quorum.config import Section
+from quorum.config import Section, load_recipe
 from quorum.training.settings import BatchSection, LengthSection, TrainingRecipe
 
 
@@ -41,6 +43,11 @@ class LossSection(Section):
             raise ValueError("set a weight above 0 for margin, cross_entropy, listwise, steps or sequence_contrastive")
         return self
 
+    @property
+    def compares(self) -> bool:
+        """Whether a term compares the candidates of a problem."""
+        return bool(self.margin or self.listwise or self.sequence_contrastive)
+
 
 class EvaluatorDataSection(Section):
     """Graded samples of the generator."""
@@ -60,6 +67,17 @@ class EvaluatorDataSection(Section):
     pairs: PositiveInt = Field(default=10, description="maximum number of (correct, incorrect) pairs per problem")
 
 
+class WarmupSection(Section):
+    """A first task on minimal pairs: tell each token of a correct solution from a wrong one in its place."""
+
+    paths: tuple[Path, ...] = Field(
+        default=(), description="problems with solutions, in addition to `data.references` and the correct samples"
+    )
+    limit: PositiveInt | None = Field(default=None, description="maximum number of solutions")
+    epochs: PositiveFloat = Field(default=1.0, description="passes over the solutions; `run` counts only later steps")
+    lr: PositiveFloat | None = Field(default=None, description="peak learning rate; that of `optimizer` if unset")
+
+
 class MergedBatchSection(BatchSection):
     """Number of tokens per step and per forward pass. Tokens that a problem's candidates share count once."""
 
@@ -71,9 +89,11 @@ class MergedBatchSection(BatchSection):
 class RankingSection(Section):
     """Choose the checkpoint with the best AUROC within problems on held-out samples."""
 
-    paths: tuple[Path, ...] = Field(min_length=1, description="graded samples of held-out problems")
-    limit: PositiveInt = Field(default=200, description="maximum number of problems")
-    every: PositiveInt = Field(default=500, description="steps between validations")
+    paths: tuple[Path, ...] = Field(
+        default=(), description="graded samples of held-out problems; a fifth of `data` is held out if unset"
+    )
+    limit: PositiveInt = Field(default=200, description="maximum number of problems with right and wrong samples")
+    every: PositiveInt | None = Field(default=500, description="steps between validations; null for one at the end")
     patience: PositiveInt | None = Field(
         default=None, description="stop after this many validations without improvement; never if unset"
     )
@@ -84,6 +104,10 @@ class EvaluatorRecipe(TrainingRecipe):
 
     data: EvaluatorDataSection = Field(description="graded samples to learn from")
     loss: LossSection = Field(description="weights of the loss terms")
+    warmup: WarmupSection | None = Field(default=None, description="learn from minimal pairs before the verdict")
+    added_layers: NonNegativeInt = Field(
+        default=0, description="freeze the model and train this many new layers on top of it; 2 is enough"
+    )
     validation: RankingSection | None = Field(
         default=None, description="choose the best checkpoint; the last one is used if unset"
     )
@@ -94,6 +118,31 @@ class EvaluatorRecipe(TrainingRecipe):
     def _check(self) -> Self:
         if self.model.from_ is None:
             raise ValueError("an evaluator starts from an existing model: set `model.from` to the generator's folder")
+        if self.added_layers and self.lora is not None:
+            raise ValueError("`added_layers` freezes the model, so it cannot have adapters: remove it or `lora`")
         if self.loss.mle and self.loss.mle_on == "references" and self.data.references is None:
             raise ValueError("`loss.mle` learns reference solutions: set `data.references`, or `loss.mle_on: samples`")
         return self
+
+
+DEFAULTS = {
+    "added_layers": 2,
+    "warmup": {"epochs": 4, "lr": 0.01},
+    "loss": {"cross_entropy": 1.0},
+    "validation": {"every": None},  # choosing among checkpoints would make the held-out gain look larger
+    "batch": {"tokens": 2048},
+    "length": {"skip_too_long": True},
+    "optimizer": {"algorithm": "muon", "lr": 0.001, "schedule": "linear", "warmup_steps": 20, "weight_decay": 0.02},
+    "run": {"epochs": 2, "checkpoint_every": 100},
+}
+
+
+def default_recipe(files: Sequence[Path], model: str, overrides: Sequence[str] = ()) -> EvaluatorRecipe:
+    """The recipe of `quorum train evaluator FILE --model MODEL`.
+
+    Raises:
+        InputError: an override is invalid.
+    """
+    fields = {**DEFAULTS, "model.from": model, "data.paths": list(map(str, files))}
+    own = [f"{name}={json.dumps(value, ensure_ascii=False)}" for name, value in fields.items()]
+    return load_recipe(EvaluatorRecipe, None, [*own, *overrides])

@@ -149,13 +149,8 @@ def label_reads(questions: Sequence[VerdictQuestion]) -> tuple[list[TokenIds], R
     sequences: list[TokenIds] = []
     rows: list[tuple[int, int, int, int]] = []
     for number, question in enumerate(questions):
-        first = len(sequences)
-        own = question.sequences
-        sequences += own
-        for label, answer in enumerate(question.answers):
-            sequence = first + own.index(question.tokens + answer[:-1])
-            start = len(question.tokens) - 1
-            rows += [(sequence, start + i, token, 2 * number + label) for i, token in enumerate(answer)]
+        rows += [(len(sequences) + s, place, token, 2 * number + label) for s, place, token, label in question.reads]
+        sequences += question.sequences
     return sequences, reads_of(rows, num_sums=2 * len(questions))
 
 
@@ -257,7 +252,7 @@ class Scorer:
         device: str | None = None,
         precision: str = "fp32",
         calibrated: bool = True,
-        step_score: StepScore = "last",
+        step_score: StepScore | None = None,
     ) -> Self:
         """Load an evaluator from a folder, or any causal language model from the Hugging Face hub.
 
@@ -265,7 +260,7 @@ class Scorer:
             device: a torch device; by default a GPU if there is one.
             precision: fp32 or bf16, for the weights and the computation.
             calibrated: return calibrated probabilities if the model's card contains a calibration.
-            step_score: how a process reward model's scores of the steps become one score.
+            step_score: how a process reward model's scores of the steps become one score; None for its own way.
 
         Raises:
             InputError: there is no such model, it was trained as a generator, or its tokenizer cannot tell the verdict

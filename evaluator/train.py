@@ -1,39 +1,47 @@
 """Training an evaluator, from the recipe to the finished model."""
 
-from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+import itertools
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, dataclass, replace
+from functools import partial
 from pathlib import Path
 
 import numpy as np
-import torch
-from sklearn.metrics import roc_auc_score
 
-from quorum.errors import InputError
-from quorum.evaluator.data import CandidateGroup, read_groups
-from quorum.evaluator.losses import Objective, counts_of
-from quorum.evaluator.recipe import EvaluatorRecipe, RankingSection
+from quorum.evaluator.added_layers import add_layers
+from quorum.evaluator.data import CandidateGroup
+from quorum.evaluator.items import PAIRING_RULE
+from quorum.evaluator.phases import Phase, Planner
+from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.evaluator.scoring import Reader, VerdictModel
-from quorum.evaluator.training_data import PAIRING_RULE, EvaluatorData, load_training_data, make_item, summary
-from quorum.evaluator.verdict import VerdictTokens, audit_labels, score_of
-from quorum.metrics import BoolArray, ProblemScores
-from quorum.models.loading import load_model, load_tokenizer
+from quorum.evaluator.training_data import EvaluatorData, load_training_data, summary
+from quorum.evaluator.verdict import VerdictTokens, audit_labels
+from quorum.metrics import ProblemScores, auroc_of
+from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
-from quorum.models.token_trees import NO_MERGING, cost_of
+from quorum.models.token_trees import NO_MERGING
+from quorum.samples import write_rows
+from quorum.samples.chat import bare_solution
 from quorum.training.engine import learning_rate
-from quorum.training.examples import StepPlan, batches_of_rank, count_steps, steps_between
-from quorum.training.models import base_model, context_length
+from quorum.training.examples import steps_between
+from quorum.training.models import model_source
 from quorum.training.processes import Process
-from quorum.training.run_folder import RunFolder, TrainingLog, TrainingState, open_run, seed_step, step_folder
+from quorum.training.run_folder import RunFolder, TrainingLog, TrainingState, open_run, seed_step
 from quorum.training.session import (
     Session,
-    export_weights,
     load_checkpoint,
     make_card,
     save_checkpoint,
     start_session,
+    starting_model,
     write_model,
 )
-from quorum.types import FloatArray
+from quorum.training.steps import Job
+from quorum.training.validation import keep_best, live_model
+
+HELD_OUT = "held-out.jsonl"  # in the run's `evaluations`: validation samples with the scores of the finished model
+Scores = Sequence[Sequence[float | None]]  # of each candidate of each problem
 
 
 def train(recipe: EvaluatorRecipe, folder: Path, *, overwrite: bool = False) -> Path:
@@ -57,111 +65,130 @@ def train(recipe: EvaluatorRecipe, folder: Path, *, overwrite: bool = False) -> 
     return run_folder.model
 
 
+def job(recipe: EvaluatorRecipe, folder: RunFolder, process: Process) -> Job:
+    """Prepare the training for a dry run. The warm-up's steps are counted; its passes are no larger than the others."""
+    run = _prepare(recipe, folder, process)
+    return Job(
+        session=run.session,
+        steps=run.main.plan.epoch(0),
+        num_steps=run.num_warmup_steps + run.main.num_steps,
+        units=run.main.objective.units,
+        take_step=partial(_take_step, run, run.main, 0, lr=recipe.optimizer.lr),
+    )
+
+
 @dataclass(frozen=True)
 class EvaluatorRun:
-    """Everything that the training loop needs.
-
-    Attributes:
-        validation: held-out problems with correct and incorrect candidates.
-    """
+    """Everything that the training loop needs."""
 
     recipe: EvaluatorRecipe
     session: Session
     verdict: VerdictTokens
-    objective: Objective
     data: EvaluatorData
-    validation: list[CandidateGroup]
+    planner: Planner
+    warmup: Phase | None
+    main: Phase
+
+    @property
+    def num_warmup_steps(self) -> int:
+        return 0 if self.warmup is None else self.warmup.num_steps
 
 
 def _prepare(recipe: EvaluatorRecipe, folder: RunFolder, process: Process) -> EvaluatorRun:
     assert recipe.model.from_ is not None
-    validation = [] if recipe.validation is None else _load_validation(recipe.validation)
-    tokenizer = load_tokenizer(recipe.model.from_)
+    tokenizer = load_tokenizer(model_source(recipe.model.from_))
     verdict = VerdictTokens(tokenizer, audit_labels(tokenizer))
-    base = base_model(recipe.model, tokenizer, seed=recipe.seed)
-    cost = cost_of(base) if recipe.batch.merge else NO_MERGING
-    max_tokens = recipe.length.limit(context_length(base))
-    data = load_training_data(recipe, verdict, cost=cost, max_tokens=max_tokens, validation=validation)
-    process.say(f"{base.num_parameters():,} parameters; scores {verdict.audit.to_json()['reads']}\n{summary(data)}")
+    data = load_training_data(recipe)
+    base = starting_model(recipe, tokenizer, process)
+    if recipe.added_layers:
+        add_layers(base, recipe.added_layers, labels=verdict.audit.first_tokens, seed=recipe.seed)
     session = start_session(recipe, folder, process, tokenizer=tokenizer, base=base)
-    return EvaluatorRun(
-        recipe=recipe,
-        session=session,
-        verdict=verdict,
-        objective=Objective(recipe.loss, verdict.audit, cost, process.device, session.dtype),
-        data=data,
-        validation=validation,
-    )
+    process.say(f"{session.num_parameters:,} parameters; scores {verdict.audit.to_json()['reads']}")
+    process.say(summary(data.balance))
+    planner = Planner(recipe, session, verdict)
+    main = planner.verdict(data.groups)
+    warmup = None if recipe.warmup is None else planner.warmup(data.solutions)
+    process.say("\n".join(phase.summary for phase in (warmup, main) if phase is not None))
+    return EvaluatorRun(recipe, session, verdict, data, planner, warmup, main)
 
 
 def _train(run: EvaluatorRun) -> None:
     """The training loop."""
     recipe, session, validation = run.recipe, run.session, run.recipe.validation
-    lengths = run.data.lengths
-    plan = StepPlan(lengths, [len(lengths)], [1.0], recipe.batch.tokens, recipe.seed)
-    num_steps = count_steps(recipe.run, plan.epoch)
     state = load_checkpoint(session)
+    run = _as_started(run, state)
+    num_steps = run.num_warmup_steps + run.main.num_steps
     with TrainingLog(session.folder, session.process, first_step=state.step, num_steps=num_steps) as log:
-        for step, groups in steps_between(plan.epoch, state.step, num_steps):
+        if state.awaits_validation:
+            state = _validate(run, state, log)
+        for phase, step, problems in _steps_from(run, state.step):
             if validation and validation.patience and state.num_worse >= validation.patience:
                 log.say(f"stopping: no improvement in {state.num_worse} validations since step {state.best_step:,}")
                 break
-            lr = learning_rate(recipe.optimizer, step, num_steps=num_steps)
-            loss, norm = _take_step(run, step, groups, lr)
-            num_tokens = sum(lengths[group] for group in groups)
+            lr = learning_rate(phase.optimizer, step, num_steps=phase.num_steps)
+            loss, norm = _take_step(run, phase, state.step, problems, lr=lr)
+            num_tokens = phase.num_tokens(problems)
             state = state.after_step(loss=loss, num_tokens=num_tokens)
             rate = log.show(state.step, loss=loss, num_tokens=num_tokens)
 
-            is_last = state.step == num_steps
-            validates = validation is not None and (is_last or state.step % validation.every == 0)
+            is_last, is_main = step + 1 == phase.num_steps, phase is run.main
+            validates = is_main and validation is not None and (is_last or _is_due(step + 1, validation.every))
             if is_last or state.step % recipe.run.log_every == 0:
-                log.write(state.step, {"loss": loss, "lr": lr, "gradient_norm": norm, "tokens_per_s": rate})
+                name = "loss" if is_main else "warmup_loss"
+                log.write(state.step, {name: loss, "lr": lr, "gradient_norm": norm, "tokens_per_s": rate})
+            if is_last or validates or state.step % recipe.run.checkpoint_every == 0:
+                state = save_checkpoint(session, state, validates=validates)
             if validates:
                 state = _validate(run, state, log)
-            if is_last or validates or state.step % recipe.run.checkpoint_every == 0:
-                save_checkpoint(session, state)
     write_model(session, state, _card(run, state))
 
 
-def _take_step(run: EvaluatorRun, step: int, groups: Sequence[int], lr: float) -> tuple[float, float]:
+def _is_due(step: int, every: int | None) -> bool:
+    return every is not None and step % every == 0
+
+
+def _steps_from(run: EvaluatorRun, first: int) -> Iterator[tuple[Phase, int, list[int]]]:
+    """The steps that are left, each with its phase and its number in the phase."""
+    for phase in (run.warmup, run.main):
+        if phase is not None:
+            for step, problems in steps_between(phase.plan.epoch, min(first, phase.num_steps), phase.num_steps):
+                yield phase, step, problems
+            first = max(0, first - phase.num_steps)
+
+
+def _take_step(
+    run: EvaluatorRun, phase: Phase, step: int, problems: Sequence[int], *, lr: float
+) -> tuple[float, float]:
     """Update the weights once; return the loss and the gradient norm."""
-    session = run.session
-    seed_step(seed=run.recipe.seed, step=step, rank=session.process.rank)
-    items = {group: make_item(run.data.groups[group], run.verdict, run.recipe) for group in groups}
-    counts = counts_of(list(items.values()), run.recipe.loss)
-    batches = batches_of_rank(groups, run.data.lengths, run.recipe.batch, session.process)
-    losses = []
-    for number, (batch, weight) in enumerate(batches, 1):
-        with session.autocast():
-            batch_items = [items[group] for group in batch]
-            loss = weight * run.objective(session.engine.model, session.output_layer, batch_items, counts)
-        session.engine.backward(loss, last=number == len(batches))
-        losses.append(loss.detach())
-    norm = session.engine.step(lr)
-    return session.process.total(float(torch.stack(losses).sum())), norm
+    seed_step(seed=run.recipe.seed, step=step, rank=run.session.process.rank)
+    return phase.take_step(problems, lr=lr)
 
 
-def _load_validation(section: RankingSection) -> list[CandidateGroup]:
-    groups = [group for group in read_groups(section.paths) if group.is_mixed][: section.limit]
-    if not groups:
-        raise InputError(
-            f"{section.paths[0]}: no problem has both correct and incorrect samples. Draw more samples per problem."
-        )
-    return groups
+def _as_started(run: EvaluatorRun, state: TrainingState) -> EvaluatorRun:
+    """The run with the steps that its checkpoint was trained on.
+
+    Earlier versions filled steps with unused candidates too. The number of tokens so far tells such runs apart.
+    """
+
+    def matches(phase: Phase) -> bool:
+        steps = steps_between(phase.plan.epoch, 0, state.step)
+        return sum(phase.num_tokens(problems) for _, problems in steps) == state.num_tokens
+
+    if run.warmup is not None or matches(run.main):
+        return run
+    earlier = run.planner.verdict(run.data.groups, keep_unused=True)
+    return replace(run, main=earlier) if matches(earlier) else run
 
 
 def _validate(run: EvaluatorRun, state: TrainingState, log: TrainingLog) -> TrainingState:
-    """Export the weights and measure their AUROC within problems in the first process."""
-    session = run.session
-    folder = step_folder(session.folder.exports, state.step)
-    export_weights(session, folder, card=_card(run, state))
-    within = overall = 0.0
-    if session.process.is_first:
-        loaded = load_model(str(folder), device=str(session.process.device), dtype="fp32")
-        model = VerdictModel(Reader(loaded.model), loaded.tokenizer, audit=run.verdict.audit)
-        within, overall = aurocs(scores_of(model, run.validation))
-    state = state.after_validation(session.process.total(within))
+    """Measure the AUROC within problems, and keep the weights if they are the best so far."""
+    groups = [group for group in run.data.validation.groups if group.is_mixed]
+    scores = run.session.process.map(partial(_scores, run), groups)
+    within, overall = aurocs(problem_scores(groups, scores))
     log.write(state.step, {"validation_auroc_within": within, "validation_auroc": overall})
+    if run.session.process.is_first and state.after_validation(within).best_step == state.step:
+        _write_held_out(run, groups, scores)
+    state = keep_best(run.session, state, within, card=partial(_card, run))
     log.say(
         f"step {state.step:,}: AUROC within problems {within:.3f}, best {state.best_accuracy:.3f}; over all samples "
         f"{overall:.3f}"
@@ -169,31 +196,47 @@ def _validate(run: EvaluatorRun, state: TrainingState, log: TrainingLog) -> Trai
     return state
 
 
-def scores_of(model: VerdictModel, groups: Sequence[CandidateGroup]) -> ProblemScores:
+def _scores(run: EvaluatorRun, groups: Sequence[CandidateGroup]) -> Scores:
+    session = run.session
+    with live_model(session) as loaded:
+        cost = NO_MERGING if session.is_sharded else None
+        reader = Reader(
+            loaded.model, cost=cost, max_tokens=run.planner.max_tokens, tokens_per_batch=session.micro_tokens
+        )
+        model = VerdictModel(reader, loaded.tokenizer, audit=run.verdict.audit)
+        return [model.scores(group.problem, [bare_solution(c.text) for c in group.candidates]) for group in groups]
+
+
+def _write_held_out(run: EvaluatorRun, groups: Sequence[CandidateGroup], scores: Scores) -> None:
+    found = {
+        (group.id, candidate.text): score
+        for group, own in zip(groups, scores, strict=True)
+        for candidate, score in zip(group.candidates, own, strict=True)
+    }
+    numbers = defaultdict[str, Iterator[int]](itertools.count)  # several runs may number their samples alike
+    rows = (
+        row.model_copy(update={"sample": next(numbers[row.id]), "reward_model_score": found[row.id, row.generation]})
+        for row in run.data.validation.rows
+    )
+    run.session.folder.evaluations.mkdir(exist_ok=True)
+    write_rows(rows, run.session.folder.evaluations / HELD_OUT)
+
+
+def problem_scores(groups: Sequence[CandidateGroup], scores: Scores) -> ProblemScores:
     """Scores and grades of each problem's candidates, each as often as it was sampled, without too long ones."""
     problems = []
-    for group in groups:
-        logprobs = model.logprobs(group.problem, [c.text for c in group.candidates])
-        rows = [
-            (score_of(*found), candidate.is_correct)
-            for found, candidate in zip(logprobs, group.candidates, strict=True)
-            if found is not None
-            for _ in range(candidate.count)
-        ]
-        scores = np.array([score for score, _ in rows], dtype=np.float64)
-        problems.append((scores, np.array([correct for _, correct in rows], dtype=np.bool_)))
+    for group, own in zip(groups, scores, strict=True):
+        scored = [(s, c) for s, c in zip(own, group.candidates, strict=True) if s is not None for _ in range(c.count)]
+        grades = np.array([candidate.is_correct for _, candidate in scored], dtype=np.bool_)
+        problems.append((np.array([score for score, _ in scored], dtype=np.float64), grades))
     return problems
 
 
 def aurocs(problems: ProblemScores) -> tuple[float, float]:
     """The mean AUROC within problems, and the AUROC over all samples; 0.5 where it is undefined."""
-    within = [auroc for scores, correct in problems if (auroc := _auroc(scores, correct)) is not None]
-    overall = _auroc(np.concatenate([s for s, _ in problems]), np.concatenate([c for _, c in problems]))
+    within = [auroc for scores, correct in problems if (auroc := auroc_of(scores, correct)) is not None]
+    overall = auroc_of(np.concatenate([s for s, _ in problems]), np.concatenate([c for _, c in problems]))
     return (float(np.mean(within)) if within else 0.5), (0.5 if overall is None else overall)
-
-
-def _auroc(scores: FloatArray, correct: BoolArray) -> float | None:
-    return float(roc_auc_score(correct, scores)) if 0 < correct.sum() < len(correct) else None
 
 
 def _card(run: EvaluatorRun, state: TrainingState) -> ModelCard:
@@ -206,9 +249,10 @@ def _card(run: EvaluatorRun, state: TrainingState) -> ModelCard:
         label_audit=run.verdict.audit.to_json(),
         figures={
             "balance": asdict(run.data.balance),
-            "num_candidates": sum(len(group.candidates) for group in run.data.groups),
-            "num_too_long": run.data.num_too_long,
+            **run.main.figures,
+            **({} if run.warmup is None else run.warmup.figures),
             "pairing_rule": PAIRING_RULE if loss.margin or loss.sequence_contrastive else None,
+            "num_held_out": len(run.data.validation.groups) or None,
             "validation_auroc_within": state.best_accuracy,
         },
     )

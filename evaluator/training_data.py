@@ -1,33 +1,22 @@
-"""What an evaluator learns from: graded samples, selected, checked and tokenized.
-
-Shapes: C candidates, M pairs, K steps, S solutions after the solution prompt.
-"""
+"""What an evaluator learns from: graded samples and correct solutions, selected, checked and measured."""
 
 import random
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 
-import numpy as np
-
 from quorum.errors import InputError
-from quorum.evaluator.data import CandidateGroup, read_groups
-from quorum.evaluator.recipe import EvaluatorRecipe, LossSection
-from quorum.evaluator.scoring import label_reads
-from quorum.evaluator.verdict import VerdictTokens, tokens_of
-from quorum.models.prompts import TokenIds, solution_prompt
-from quorum.models.token_trees import Cost, IntArray, Reads, partition, reads_of
+from quorum.evaluator.data import CandidateGroup, grouped, read_samples
+from quorum.evaluator.items import Item, shuffled_by_correctness
+from quorum.evaluator.recipe import EvaluatorRecipe, RankingSection
 from quorum.problems import HeldOut, check_apart, read_problems
 from quorum.problems.templates import question_in
-from quorum.samples.chat import bare_solution
+from quorum.samples import Row
 from quorum.samples.parse import shown
 
-PAIRING_RULE = (
-    "the correct and incorrect candidates of each problem are shuffled with (seed, problem id); in round r, correct "
-    "candidate i is paired with incorrect candidate i + r, until there are enough pairs"
-)
+HELD_OUT_SHARE = 0.2
 _ANNOTATION = re.compile(r"<<[^<>]*>>")
 _RESULT = re.compile(r"=\s*\$?(-?[\d,]*\.?\d+(?:/\d+)?)[^=\d]*$")
 _ANSWER = "####"
@@ -51,42 +40,50 @@ class Balance:
 
 
 @dataclass(frozen=True)
+class Validation:
+    """Held-out problems.
+
+    Attributes:
+        groups: all of them. Only those with correct and incorrect candidates are scored.
+        rows: the samples of those.
+    """
+
+    groups: Sequence[CandidateGroup] = ()
+    rows: Sequence[Row] = ()
+
+
+@dataclass(frozen=True)
 class EvaluatorData:
     """The data of a run.
 
     Attributes:
-        groups: the problems, with the candidates that are used.
-        lengths: number of tokens of each problem; tokens that its candidates share count once.
-        balance: counts over all samples in the files.
-        num_too_long: candidates that were left out because they exceed the context.
+        groups: the problems, with at most `data.max_candidates` candidates each.
+        balance: counts over all their samples.
+        solutions: (problem, correct solution) for the warm-up.
     """
 
     groups: list[CandidateGroup]
-    lengths: list[int]
     balance: Balance
-    num_too_long: int
+    validation: Validation
+    solutions: list[tuple[str, str]]
 
 
-def load_training_data(
-    recipe: EvaluatorRecipe,
-    verdict: VerdictTokens,
-    *,
-    cost: Cost,
-    max_tokens: int | None,
-    validation: Sequence[CandidateGroup],
-) -> EvaluatorData:
-    """Read, check and tokenize the training data.
-
-    Args:
-        validation: held-out problems, which must not be in the training data.
+def load_training_data(recipe: EvaluatorRecipe) -> EvaluatorData:
+    """Read and check the data, and hold problems out if the recipe names none.
 
     Raises:
-        InputError: there is nothing to learn from, a held-out problem is in the data, or a candidate is too long.
+        InputError: there is nothing to learn from, or a held-out problem is in the data.
     """
     section, name = recipe.data, ", ".join(map(str, recipe.data.paths))
-    groups = read_groups(section.paths)[: section.limit]
-    held_out = [*map(HeldOut.read, recipe.disjoint_from), HeldOut.of("validation", _questions(validation))]
-    check_apart(_questions(groups), held_out, name=name)
+    groups, validation = _split(recipe)
+    held_out = HeldOut.of("validation", _questions(validation.groups))
+    tests = list(map(HeldOut.read, recipe.disjoint_from))
+    if recipe.validation is not None and not recipe.validation.paths:
+        check_apart(_questions(validation.groups), tests, name=name)
+        groups = [group for group in groups if held_out.find(question_in(group.problem)) is None]
+        if not groups:
+            raise InputError(f"{name}: no problem is left after holding some out. Sample more problems.")
+    check_apart(_questions(groups), [*tests, held_out], name=name)
     balance = balance_of(groups)
     _check_balance(balance, recipe)
     if section.references is not None:
@@ -96,27 +93,68 @@ def load_training_data(
             raise InputError(
                 f"{section.references}: none of the problems in {name} has a solution here. Match the ids."
             )
-    fitting, lengths = [], []
-    num_too_long = 0
-    for group in groups:
-        kept = limit_candidates(group, section.max_candidates, seed=recipe.seed)
-        sequences = make_item(kept, verdict, recipe).sequences
-        if max_tokens is not None and max(map(len, sequences)) > max_tokens:
-            num_candidates = len(kept.candidates)
-            kept = _without_too_long(kept, verdict, recipe, max_tokens)
-            num_too_long += num_candidates - len(kept.candidates)
-            if not kept.candidates:
-                continue
-            sequences = make_item(kept, verdict, recipe).sequences
-        fitting.append(kept)
-        lengths.append(sum(num_nodes for _, num_nodes in partition(sequences, cost=cost)))
-    if not fitting:
-        raise InputError(f"{name}: no candidate fits into {max_tokens} tokens.")
-    if recipe.loss.steps and not any(c.steps for group in fitting for c in group.candidates):
+    if recipe.loss.steps and not any(c.steps for group in groups for c in group.candidates):
         raise InputError(
             "loss.steps: the data has no step labels. Set data.references, or add `step_correct` to the rows."
         )
-    return EvaluatorData(fitting, lengths, balance, num_too_long)
+    solutions = _correct_solutions(recipe, groups, tests=tests, held_out=held_out)
+    kept = [limit_candidates(group, section.max_candidates, seed=recipe.seed) for group in groups]
+    return EvaluatorData(kept, balance, validation, solutions)
+
+
+def _split(recipe: EvaluatorRecipe) -> tuple[list[CandidateGroup], Validation]:
+    """The problems to learn from, and the held-out ones."""
+    section, paths = recipe.validation, recipe.data.paths
+    if section is None:
+        return grouped(read_samples(paths))[: recipe.data.limit], Validation()
+    samples = list(read_samples(section.paths or paths))
+    if section.paths:
+        groups, held_out = grouped(read_samples(paths))[: recipe.data.limit], _up_to(grouped(samples), section.limit)
+    else:
+        groups, held_out = _hold_out(grouped(samples)[: recipe.data.limit], section, seed=recipe.seed)
+    mixed = {group.id for group in held_out if group.is_mixed}
+    if not mixed:
+        raise InputError(
+            f"{(section.paths or paths)[0]}: no problem has both correct and incorrect samples. Draw more samples per "
+            "problem."
+        )
+    return groups, Validation(held_out, [row for row, _ in samples if row.id in mixed])
+
+
+def _hold_out(
+    groups: Sequence[CandidateGroup], section: RankingSection, *, seed: int
+) -> tuple[list[CandidateGroup], list[CandidateGroup]]:
+    """Split problems at random, whatever their order in the file."""
+    order = sorted(groups, key=lambda group: random.Random(f"{seed}/held out/{group.id}").random())
+    first_mixed = next((i for i, group in enumerate(order) if group.is_mixed), 0)
+    held_out = _up_to(order[: max(round(HELD_OUT_SHARE * len(order)), first_mixed + 1)], section.limit)
+    ids = {group.id for group in held_out}
+    return [group for group in groups if group.id not in ids], held_out
+
+
+def _up_to(groups: Sequence[CandidateGroup], num_mixed: int) -> list[CandidateGroup]:
+    """The first problems, of which at most `num_mixed` have correct and incorrect candidates."""
+    mixed = [i for i, group in enumerate(groups) if group.is_mixed]
+    return list(groups[: mixed[num_mixed]] if len(mixed) > num_mixed else groups)
+
+
+def _correct_solutions(
+    recipe: EvaluatorRecipe, groups: Sequence[CandidateGroup], *, tests: Sequence[HeldOut], held_out: HeldOut
+) -> list[tuple[str, str]]:
+    """The solutions of the warm-up, in random order. Those of validation problems are left out."""
+    if recipe.warmup is None:
+        return []
+    solutions = [(group.problem, c.text) for group in groups for c in group.candidates if c.is_correct]
+    solutions += [(group.problem, group.reference) for group in groups if group.reference]
+    for path in recipe.warmup.paths:
+        rows = [row for row in read_problems([path]) if row.solution]
+        if not rows:
+            raise InputError(f"{path}: no problem has a `solution`, which the warm-up learns from.")
+        check_apart(((row.id, row.problem) for row in rows), tests, name=str(path))
+        solutions += [(row.problem, row.solution or "") for row in rows if held_out.find(row.problem) is None]
+    solutions = list(dict.fromkeys(solutions))
+    random.Random(f"{recipe.seed}/warm-up").shuffle(solutions)
+    return solutions[: recipe.warmup.limit]
 
 
 def balance_of(groups: Sequence[CandidateGroup]) -> Balance:
@@ -142,17 +180,12 @@ def limit_candidates(group: CandidateGroup, limit: int | None, *, seed: int) -> 
     return replace(group, candidates=tuple(c for i, c in enumerate(group.candidates) if i in kept))
 
 
-def summary(data: EvaluatorData) -> str:
-    """The data in a few lines for the terminal."""
-    balance = data.balance
-    num_candidates = sum(len(group.candidates) for group in data.groups)
-    left_out = f"; left out {data.num_too_long:,} that are too long" if data.num_too_long else ""
+def summary(balance: Balance) -> str:
+    """The samples in two lines for the terminal."""
     return (
         f"{balance.num_samples:,} samples, {balance.num_correct / balance.num_samples:.1%} correct; "
         f"{balance.num_distinct:,} distinct, {balance.num_distinct_correct / balance.num_distinct:.1%} correct\n"
-        f"{balance.num_problems:,} problems, {balance.num_mixed:,} with correct and incorrect candidates\n"
-        f"training on {num_candidates:,} candidates of {len(data.groups):,} problems, {sum(data.lengths):,} tokens"
-        f"{left_out}"
+        f"{balance.num_problems:,} problems, {balance.num_mixed:,} with correct and incorrect candidates"
     )
 
 
@@ -168,22 +201,25 @@ def _check_balance(balance: Balance, recipe: EvaluatorRecipe) -> None:
             f"{recipe.data.paths[0]}: all {balance.num_distinct:,} distinct samples are {kind}, but training needs "
             "both kinds. Sample at another temperature, or check the grading."
         )
-    loss = recipe.loss
-    if (loss.margin or loss.listwise or loss.sequence_contrastive) and not balance.num_mixed:
+    if recipe.loss.compares and not balance.num_mixed:
         raise InputError(
             f"{recipe.data.paths[0]}: no problem has both correct and incorrect samples. Draw more samples per "
             "problem, or train with cross_entropy alone."
         )
 
 
-def _without_too_long(
-    group: CandidateGroup, verdict: VerdictTokens, recipe: EvaluatorRecipe, max_tokens: int
+def without_too_long(
+    group: CandidateGroup, item_of: Callable[[CandidateGroup], Item], *, max_tokens: int, may_skip: bool
 ) -> CandidateGroup:
-    """The group without candidates, and without a reference solution, that exceed the context."""
+    """The group without candidates, and without a reference solution, that exceed the context.
+
+    Raises:
+        InputError: there are such, and they may not be skipped.
+    """
 
     def fits(part: CandidateGroup, name: str) -> bool:
-        length = max(map(len, make_item(part, verdict, recipe).sequences), default=0)
-        if length > max_tokens and not recipe.length.skip_too_long:
+        length = max(map(len, item_of(part).sequences), default=0)
+        if length > max_tokens and not may_skip:
             raise InputError(
                 f"{name} of {shown(group.id)} has {length:,} tokens, but the context is {max_tokens:,}. Set "
                 "length.skip_too_long to leave out such solutions."
@@ -193,134 +229,6 @@ def _without_too_long(
     kept = [c for c in group.candidates if fits(replace(group, candidates=(c,), reference=None), "a candidate")]
     has_reference = fits(replace(group, candidates=()), "the reference solution")
     return replace(group, candidates=tuple(kept), reference=group.reference if has_reference else None)
-
-
-@dataclass(frozen=True, slots=True)
-class Item:
-    """One problem of a batch.
-
-    Attributes:
-        sequences: verdict prompts, followed by solutions after the solution prompt.
-        labels: reads that sum to the log-probabilities of both labels of each candidate.
-        solutions: reads that sum to log p(X | P) of each solution; empty if no loss term needs them.
-        solution_C: index of each candidate's sum in `solutions`, or -1.
-        is_learned_S: whether the mle term learns each solution.
-        is_correct_C, count_C: whether each candidate is correct, and how often it was sampled.
-        pairs_M2: indices of paired candidates, the correct one first.
-        step_sequence_K, step_place_K: the position after each step, where the model gives its verdict.
-        step_label_K: whether the solution is correct up to that step.
-        num_mle_tokens: tokens of the learned solutions, including end-of-sequence.
-    """
-
-    sequences: tuple[TokenIds, ...]
-    labels: Reads
-    solutions: Reads
-    solution_C: IntArray
-    is_learned_S: IntArray
-    is_correct_C: IntArray
-    count_C: IntArray
-    pairs_M2: IntArray
-    step_sequence_K: IntArray
-    step_place_K: IntArray
-    step_label_K: IntArray
-    num_mle_tokens: int
-
-    @property
-    def is_mixed(self) -> bool:
-        return 0 < int(self.is_correct_C.sum()) < len(self.is_correct_C)
-
-
-def make_item(group: CandidateGroup, verdict: VerdictTokens, recipe: EvaluatorRecipe) -> Item:
-    """Tokenize a problem for the loss terms of a recipe. Solutions are read as in scoring; see `bare_solution`."""
-    group = replace(group, candidates=tuple(replace(c, text=bare_solution(c.text)) for c in group.candidates))
-    candidates, loss = group.candidates, recipe.loss
-    sequences, labels = label_reads(verdict.questions(group.problem, [c.text for c in candidates]))
-    pairs = pairs_of(group, recipe.data.pairs, seed=recipe.seed) if loss.margin or loss.sequence_contrastive else []
-    steps = np.array(_steps(group, verdict, sequences, labels) if loss.steps else [], dtype=np.int64).reshape(-1, 3).T
-    compared = [candidates[i].text for pair in pairs for i in pair] if loss.sequence_contrastive else []
-    learned = _learned(group, loss)
-    texts = {text: number for number, text in enumerate(dict.fromkeys([*compared, *learned]))}
-    solutions, solution_reads = _solution_reads(group.problem, list(texts), verdict, first=len(sequences))
-    is_learned_S = np.array([text in learned for text in texts], dtype=np.int64)
-    return Item(
-        sequences=(*sequences, *solutions),
-        labels=labels,
-        solutions=solution_reads,
-        solution_C=np.array([texts.get(c.text, -1) for c in candidates], dtype=np.int64),
-        is_learned_S=is_learned_S,
-        is_correct_C=np.array([c.is_correct for c in candidates], dtype=np.int64),
-        count_C=np.array([c.count for c in candidates], dtype=np.int64),
-        pairs_M2=np.array(pairs, dtype=np.int64).reshape(-1, 2),
-        step_sequence_K=steps[0],
-        step_place_K=steps[1],
-        step_label_K=steps[2],
-        num_mle_tokens=int(is_learned_S[solution_reads.sum_K].sum()),
-    )
-
-
-def pairs_of(group: CandidateGroup, num_pairs: int, *, seed: int) -> list[tuple[int, int]]:
-    """Up to `num_pairs` pairs of a correct and an incorrect candidate, as indices; see PAIRING_RULE.
-
-    No pair occurs twice, and all candidates are used about equally often.
-    """
-    correct, incorrect = shuffled_by_correctness(group, seed=seed)
-    rounds = (
-        (correct[i], incorrect[(i + r) % len(incorrect)]) for r in range(len(incorrect)) for i in range(len(correct))
-    )
-    return [pair for pair, _ in zip(rounds, range(num_pairs), strict=False)]
-
-
-def shuffled_by_correctness(group: CandidateGroup, *, seed: int) -> tuple[list[int], list[int]]:
-    """Indices of the correct and the incorrect candidates, shuffled with (seed, problem id)."""
-    order = list(range(len(group.candidates)))
-    random.Random(f"{seed}/{group.id}").shuffle(order)
-    correct = [i for i in order if group.candidates[i].is_correct]
-    return correct, [i for i in order if not group.candidates[i].is_correct]
-
-
-def _learned(group: CandidateGroup, loss: LossSection) -> list[str]:
-    """The solutions that the mle term learns."""
-    if not loss.mle:
-        return []
-    if loss.mle_on == "samples":
-        return [candidate.text for candidate in group.candidates if candidate.is_correct]
-    return [] if group.reference is None else [group.reference]
-
-
-def _steps(
-    group: CandidateGroup, verdict: VerdictTokens, sequences: Sequence[TokenIds], labels: Reads
-) -> list[tuple[int, int, int]]:
-    """(sequence, place, label) of each labeled line. A prefix that several candidates share counts once."""
-    steps: dict[TokenIds, tuple[int, int, int]] = {}
-    for number, candidate in enumerate(group.candidates):
-        if candidate.steps is None:
-            continue
-        sequence = int(labels.sequence_K[np.argmax(labels.sum_K == 2 * number)])
-        for place, is_correct in zip(verdict.line_ends(group.problem, candidate.text), candidate.steps, strict=False):
-            beginning = sequences[sequence][: place + 1]
-            if is_correct or beginning not in steps:
-                steps[beginning] = (sequence, place, int(is_correct))
-    return list(steps.values())
-
-
-def _solution_reads(
-    problem: str, solutions: Sequence[str], verdict: VerdictTokens, *, first: int
-) -> tuple[list[TokenIds], Reads]:
-    """Solutions after the solution prompt, without a chat template, and a sum of reads for each.
-
-    Args:
-        first: index of the first sequence.
-    """
-    tokenizer = verdict.tokenizer
-    prompt = tokens_of(tokenizer, solution_prompt(problem)) if solutions else ()
-    sequences: list[TokenIds] = []
-    rows: list[tuple[int, int, int, int]] = []
-    for number, text in enumerate(solutions):
-        completion = (*tokens_of(tokenizer, text, special=False), tokenizer.eos_token_id)
-        sequences.append((*prompt, *completion[:-1]))
-        start = len(prompt) - 1
-        rows += [(first + number, start + i, token, number) for i, token in enumerate(completion)]
-    return sequences, reads_of(rows, num_sums=len(solutions))
 
 
 def with_reference(group: CandidateGroup, references: Mapping[str, str]) -> CandidateGroup:

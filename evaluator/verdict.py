@@ -103,6 +103,16 @@ class VerdictQuestion:
         """The sequences that the model must process to score both labels: just one if both labels are single tokens."""
         return tuple(dict.fromkeys(self.tokens + answer[:-1] for answer in self.answers))
 
+    @property
+    def reads(self) -> list[tuple[int, int, int, int]]:
+        """(sequence, place, token, label) for each token of both labels."""
+        sequences = self.sequences
+        return [
+            (sequences.index(self.tokens + answer[:-1]), place, token, label)
+            for label, answer in enumerate(self.answers)
+            for place, token in enumerate(answer, len(self.tokens) - 1)
+        ]
+
 
 class VerdictTokens:
     """Tokenizes verdict prompts.

@@ -12,7 +12,6 @@ from quorum.generator.ssft.data import check_source
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.pipelines.model_stages import (
     Sources,
-    check_processes,
     place_model,
     samples_stage,
     scores_stage,
@@ -21,14 +20,15 @@ from quorum.pipelines.model_stages import (
 from quorum.pipelines.sequential.recipe import GENERATOR, SAMPLES, VALIDATION_SAMPLES, AgainSection, SequentialRecipe
 from quorum.pipelines.stages import Stage, input_settings, run_stages, stages_for, start_pipeline
 from quorum.problems import HeldOut, check_apart, read_examples, read_problems
+from quorum.problems.named import with_problem_files
 from quorum.reranking.naming import p_value, points, title
 from quorum.reranking.report import findings
 from quorum.reranking.report.comparison import RunComparison, comparison_markdown
 from quorum.reranking.report.folder import table, table_note
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
+from quorum.runs.ranks import is_first
 from quorum.samples.write import atomic_file
 from quorum.terminal import say
-from quorum.training.processes import this_process
 from quorum.training.settings import ModelSection
 
 EVALUATOR, COMPARISON = "evaluator", "comparison"
@@ -52,15 +52,15 @@ def train(recipe: SequentialRecipe, folder: Path, *, overwrite: bool = False) ->
         InputError: the recipe, a file that it names or the folder is invalid.
         QuorumError: the disk cannot be written.
     """
-    check_processes({GENERATOR: recipe.generator, EVALUATOR: recipe.evaluator})
+    recipe = with_problem_files(recipe)
     held_out = [HeldOut.read(path) for path in recipe.held_out_files]
     for source in recipe.generator.data:
         check_source(source, held_out)
     read_examples(recipe.generator.examples, held_out=held_out)
-    asked = recipe.samples.problems
-    check_apart(((row.id, row.problem) for row in read_problems([asked])), held_out, name=str(asked))
+    for path in (recipe.samples.problems, *(recipe.evaluator.warmup.paths if recipe.evaluator.warmup else ())):
+        check_apart(((row.id, row.problem) for row in read_problems([path])), held_out, name=str(path))
     done = run_stages(sequential_stages(recipe), start_pipeline(recipe, folder), say=say, overwrite=overwrite)
-    if this_process().is_first:
+    if is_first():
         place_model(done[SEQUENCE].output, folder / GENERATOR)
         place_model(done[EVALUATOR].output, folder / EVALUATOR)
         comparison = done[COMPARISON].output

@@ -8,7 +8,8 @@ import pytest
 
 from quorum.errors import InputError, RowError
 from quorum.evaluator.data import CandidateGroup, GradedCandidate, read_groups
-from quorum.evaluator.training_data import balance_of, limit_candidates, pairs_of
+from quorum.evaluator.items import pairs_of
+from quorum.evaluator.training_data import balance_of, limit_candidates
 
 
 def write(path: Path, *rows: dict[str, Any]) -> Path:

@@ -71,27 +71,18 @@ def test_cross_entropy_by_count() -> None:
 def test_listwise_compares_each_correct_candidate_with_all_incorrect_ones() -> None:
     # Odds 2, 1 and 1: the correct one is chosen with 2 / (2 + 1 + 1).
     values = logprobs((0.4, 0.2), (0.2, 0.2), (0.3, 0.3))
-    labels, problems = torch.tensor([1, 0, 0]), torch.tensor([0, 0, 0])
-    assert listwise_loss(values, labels, problems).item() == pytest.approx(math.log(2), abs=1e-6)
+    assert listwise_loss(values, torch.tensor([1, 0, 0])).item() == pytest.approx(math.log(2), abs=1e-6)
 
 
 def test_correct_candidates_do_not_compete_in_the_listwise_loss() -> None:
     # Odds 2 and 1 against 1: -(log 2/3 + log 1/2) / 2.
     values = logprobs((0.4, 0.2), (0.2, 0.2), (0.3, 0.3))
-    loss = listwise_loss(values, torch.tensor([1, 1, 0]), torch.tensor([0, 0, 0]))
+    loss = listwise_loss(values, torch.tensor([1, 1, 0]))
     assert loss.item() == pytest.approx(-(math.log(2 / 3) + math.log(1 / 2)) / 2)
     loss.backward()  # type: ignore[no-untyped-call]
     assert values.grad is not None
     assert (values.grad[:2, 0] < 0).all()
     assert values.grad[2, 0] > 0
-
-
-def test_listwise_keeps_problems_separate() -> None:
-    values = logprobs((0.4, 0.2), (0.2, 0.2), (0.3, 0.1), (0.1, 0.3))
-    labels = torch.tensor([1, 0, 1, 1])
-    # Problem 1 has no incorrect candidate and adds nothing.
-    loss = listwise_loss(values, labels, torch.tensor([0, 0, 1, 1]))
-    assert loss.item() == pytest.approx(-math.log(2 / 3))
 
 
 def test_step_loss_only_compares_the_two_labels() -> None:

@@ -1,7 +1,8 @@
-"""The loss of a step does not depend on how it is cut into rows and batches."""
+"""The loss of a step does not depend on how it is cut into rows and passes."""
 
 from collections.abc import Sequence
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -9,17 +10,18 @@ import torch
 from torch import Tensor
 
 from quorum.evaluator.data import CandidateGroup
-from quorum.evaluator.losses import LOG_2, Objective, counts_of, cross_entropy_loss, margin_loss
+from quorum.evaluator.losses import LOG_2, cross_entropy_loss, margin_loss
+from quorum.evaluator.phases import Planner
 from quorum.evaluator.recipe import EvaluatorRecipe
-from quorum.evaluator.training_data import make_item
 from quorum.evaluator.verdict import VerdictTokens, audit_labels, tokens_of
 from quorum.models.prompts import solution_prompt
-from quorum.models.token_trees import Cost, cost_of
+from quorum.training.processes import this_process
+from quorum.training.run_folder import RunFolder
+from quorum.training.session import start_session
 from tests.graded_samples import make_groups
 from tests.tiny_models import ARCHITECTURES, tiny_model, tiny_tokenizer
 
 GROUPS = make_groups(4, num_samples=4)
-PLAIN = Cost(1.0, 0.0, 0)
 LOSSES: list[dict[str, Any]] = [
     {"margin": 1.0},
     {"cross_entropy": 1.0, "weight_by_count": True},
@@ -32,29 +34,37 @@ LOSSES: list[dict[str, Any]] = [
 ]
 
 
-def recipe_of(loss: dict[str, Any]) -> EvaluatorRecipe:
-    data = {"paths": ["x"], "references": "x"}
-    fields = {"model": {"from": "x"}, "data": data, "run": {"max_steps": 1}, "loss": loss}
-    return EvaluatorRecipe.model_validate(fields)
+class Recorder:
+    """An engine that keeps the gradient instead of updating the weights."""
+
+    def __init__(self, model: Any) -> None:
+        self.model = model
+
+    def backward(self, loss: Tensor, *, last: bool) -> None:
+        loss.backward()  # type: ignore[no-untyped-call]
+
+    def step(self, lr: float) -> float:
+        return 0.0
 
 
 def loss_and_gradient(
-    model: Any, tokenizer: Any, loss: dict[str, Any], cost: Cost, batches: Sequence[Sequence[CandidateGroup]]
+    model: Any, tokenizer: Any, loss: dict[str, Any], groups: Sequence[CandidateGroup], **batch: Any
 ) -> tuple[float, Tensor]:
-    """The sum of the batches' losses, and its gradient."""
-    recipe = recipe_of(loss)
-    verdict = VerdictTokens(tokenizer, audit_labels(tokenizer))
-    objective = Objective(recipe.loss, verdict.audit, cost, torch.device("cpu"), torch.float32)
-    items = [[make_item(group, verdict, recipe) for group in batch] for batch in batches]
-    counts = counts_of([item for batch in items for item in batch], recipe.loss)
+    """The loss of one step over all groups, and its gradient. Checks that passes keep their limit."""
+    batch = {"tokens": 100_000, "micro_tokens": 100_000, **batch}
+    data = {"paths": ["x"], "references": "x"}
+    fields = {"model": {"from": "x"}, "data": data, "run": {"max_steps": 1}, "loss": loss, "batch": batch}
+    recipe = EvaluatorRecipe.model_validate(fields)
+    session = start_session(recipe, RunFolder(Path("unused")), this_process(), tokenizer=tokenizer, base=model)
+    session = replace(session, engine=Recorder(model))  # type: ignore[arg-type]
+    phase = Planner(recipe, session, VerdictTokens(tokenizer, audit_labels(tokenizer))).verdict(groups)
+    shapes: list[Any] = []
     model.zero_grad()
-    total = 0.0
-    for batch in items:
-        part = objective(model, model.get_output_embeddings(), batch, counts)
-        part.backward()  # type: ignore[no-untyped-call]
-        total += part.item()
-    gradient = torch.cat([p.grad.flatten() for p in model.parameters() if p.grad is not None])
-    return total, gradient
+    with model.get_input_embeddings().register_forward_pre_hook(lambda _, inputs: shapes.append(inputs[0].shape)):
+        total, _ = phase.take_step(range(len(phase.plan.lengths)), lr=0.0)
+    longest = max(max(layout.lengths) for layout in phase.objective.layouts)
+    assert max(shape.numel() for shape in shapes) <= max(batch["micro_tokens"], longest)
+    return total, torch.cat([p.grad.flatten() for p in model.parameters() if p.grad is not None])
 
 
 def assert_alike(one: tuple[float, Tensor], other: tuple[float, Tensor]) -> None:
@@ -64,11 +74,14 @@ def assert_alike(one: tuple[float, Tensor], other: tuple[float, Tensor]) -> None
 
 
 @pytest.mark.parametrize("loss", LOSSES, ids=lambda loss: "+".join(loss))
-def test_merged_and_separate_rows_give_the_same_gradient(loss: dict[str, Any]) -> None:
+def test_split_problems_give_the_loss_and_gradient_of_whole_ones(loss: dict[str, Any]) -> None:
+    """The last problem has only incorrect candidates."""
+    groups = [*GROUPS[:2], replace(GROUPS[2], candidates=GROUPS[2].candidates[1:], reference=None)]
     tokenizer = tiny_tokenizer()
     model = tiny_model("llama", tokenizer)
-    merged = loss_and_gradient(model, tokenizer, loss, cost_of(model), [GROUPS])
-    assert_alike(merged, loss_and_gradient(model, tokenizer, loss, PLAIN, [GROUPS]))
+    whole = loss_and_gradient(model, tokenizer, loss, groups)
+    for batch in ({"micro_tokens": 1}, {"micro_tokens": 300}, {"micro_tokens": 700, "merge": False}):
+        assert_alike(whole, loss_and_gradient(model, tokenizer, loss, groups, **batch))
 
 
 @pytest.mark.parametrize("splits_labels", [False, True])
@@ -78,28 +91,8 @@ def test_every_architecture_gives_the_same_gradient(architecture: str, window_si
     tokenizer = tiny_tokenizer(splits_labels=splits_labels)
     config = {"window_size": window_size} if architecture == "gpt_neo" else {}
     model = tiny_model(architecture, tokenizer, max_position_embeddings=1024, **config)
-    merged = loss_and_gradient(model, tokenizer, LOSSES[-1], cost_of(model), [GROUPS[:2]])
-    assert_alike(merged, loss_and_gradient(model, tokenizer, LOSSES[-1], PLAIN, [GROUPS[:2]]))
-
-
-@pytest.mark.parametrize("loss", LOSSES, ids=lambda loss: "+".join(loss))
-def test_batches_add_up_to_the_step(loss: dict[str, Any]) -> None:
-    tokenizer = tiny_tokenizer()
-    model = tiny_model("llama", tokenizer)
-    cost = cost_of(model)
-    whole = loss_and_gradient(model, tokenizer, loss, cost, [GROUPS])
-    assert_alike(whole, loss_and_gradient(model, tokenizer, loss, cost, [GROUPS[:1], GROUPS[1:]]))
-
-
-@pytest.mark.parametrize("loss", LOSSES, ids=lambda loss: "+".join(loss))
-def test_a_batch_may_hold_only_incorrect_candidates(loss: dict[str, Any]) -> None:
-    """Another batch or process of the step has the correct ones."""
-    incorrect = [replace(group, candidates=group.candidates[1:], reference=None) for group in GROUPS[:2]]
-    tokenizer = tiny_tokenizer()
-    model = tiny_model("llama", tokenizer)
-    cost = cost_of(model)
-    whole = loss_and_gradient(model, tokenizer, loss, cost, [[*incorrect, *GROUPS[2:]]])
-    assert_alike(whole, loss_and_gradient(model, tokenizer, loss, cost, [incorrect, GROUPS[2:]]))
+    merged = loss_and_gradient(model, tokenizer, LOSSES[-1], GROUPS[:2])
+    assert_alike(merged, loss_and_gradient(model, tokenizer, LOSSES[-1], GROUPS[:2], merge=False, micro_tokens=300))
 
 
 def test_maximum_likelihood_learns_the_reference_and_not_the_samples() -> None:
@@ -108,8 +101,8 @@ def test_maximum_likelihood_learns_the_reference_and_not_the_samples() -> None:
     group = replace(GROUPS[0], reference="Another solution.\n#### 3")
     as_sample = replace(group, candidates=(replace(group.candidates[0], text="Another solution.\n#### 3"),))
     only = {"listwise": 1.0, "mle": 1.0}  # listwise is 0 for a problem whose candidates are all correct
-    found, _ = loss_and_gradient(model, tokenizer, only, PLAIN, [[replace(as_sample, candidates=group.candidates[:1])]])
-    on_samples, _ = loss_and_gradient(model, tokenizer, {**only, "mle_on": "samples"}, PLAIN, [[as_sample]])
+    found, _ = loss_and_gradient(model, tokenizer, only, [replace(as_sample, candidates=group.candidates[:1])])
+    on_samples, _ = loss_and_gradient(model, tokenizer, {**only, "mle_on": "samples"}, [as_sample])
     assert found == pytest.approx(on_samples, rel=1e-5)
     assert found > 0
 
@@ -126,10 +119,10 @@ def test_matches_the_loss_functions() -> None:
         rows.append(torch.log_softmax(logits, dim=-1)[[tokens[0] for tokens in verdict.audit.tokens]])
     logprobs = torch.stack(rows)
     labels = torch.tensor([candidate.is_correct for candidate in group.candidates])
-    found, _ = loss_and_gradient(model, tokenizer, {"cross_entropy": 1.0}, cost_of(model), [[group]])
+    found, _ = loss_and_gradient(model, tokenizer, {"cross_entropy": 1.0}, [group])
     assert found == pytest.approx(cross_entropy_loss(logprobs, labels).item() / len(labels), rel=1e-5)
     pairs = torch.tensor([[0, wrong] for wrong in range(1, len(labels))])
-    found, _ = loss_and_gradient(model, tokenizer, {"margin": 1.0}, cost_of(model), [[group]])
+    found, _ = loss_and_gradient(model, tokenizer, {"margin": 1.0}, [group])
     assert found == pytest.approx(margin_loss(logprobs, pairs).item() / len(pairs), rel=1e-5)
 
 
@@ -148,20 +141,10 @@ def test_joint_with_maximum_likelihood() -> None:
         num_tokens.append(len(completion))
     mle = -sums[0] / num_tokens[0]  # of the reference, the only correct candidate
     hinges = [max(0.0, wrong - sums[0] + LOG_2) for wrong in sums[1:]]
-    cost = cost_of(model)
     contrast = {"sequence_contrastive": 1.0, "mle": 0.5}
-    found, _ = loss_and_gradient(model, tokenizer, contrast, cost, [[group]])
+    found, _ = loss_and_gradient(model, tokenizer, contrast, [group])
     assert found == pytest.approx(sum(hinges) / len(hinges) + 0.5 * mle, rel=1e-4)
     for term in ("margin", "cross_entropy"):
-        alone, _ = loss_and_gradient(model, tokenizer, {term: 1.0}, cost, [[group]])
-        joint, _ = loss_and_gradient(model, tokenizer, {term: 1.0, "mle": 0.25}, cost, [[group]])
+        alone, _ = loss_and_gradient(model, tokenizer, {term: 1.0}, [group])
+        joint, _ = loss_and_gradient(model, tokenizer, {term: 1.0, "mle": 0.25}, [group])
         assert joint == pytest.approx(alone + 0.25 * mle, rel=1e-4)
-
-
-def test_every_weight_gets_a_gradient_even_if_no_term_applies() -> None:
-    tokenizer = tiny_tokenizer()
-    model: Any = tiny_model("llama", tokenizer)
-    one_kind = CandidateGroup("x", "1 + 1?", GROUPS[0].candidates[:1])
-    loss, gradient = loss_and_gradient(model, tokenizer, {"margin": 1.0}, cost_of(model), [[one_kind]])
-    assert loss == 0.0
-    assert len(gradient) == sum(p.numel() for p in model.parameters())

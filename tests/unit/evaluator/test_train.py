@@ -1,18 +1,27 @@
 """Whole runs of training an evaluator with a tiny model."""
 
 import json
+import re
 from collections.abc import Callable
+from functools import partialmethod
 from pathlib import Path
 from typing import Any
 
 import pytest
+import torch
+from transformers import AutoModelForCausalLM
 
+from quorum.commands.trained_evaluator import conclusion
 from quorum.config import check_recipe
 from quorum.errors import InputError, QuorumError
-from quorum.evaluator.recipe import EvaluatorRecipe
+from quorum.evaluator.phases import Planner
+from quorum.evaluator.recipe import EvaluatorRecipe, default_recipe
 from quorum.evaluator.scoring import Scorer
-from quorum.evaluator.train import aurocs, scores_of, train
-from quorum.models.model_folder import check_kind, read_card
+from quorum.evaluator.train import aurocs, problem_scores, train
+from quorum.evaluator.training_data import load_training_data
+from quorum.models.model_folder import ModelCard, check_kind, read_card, write_card
+from quorum.samples import Row, read_rows, write_rows
+from quorum.training.run_folder import RunFolder, TrainingState
 from quorum.training.session import save_checkpoint
 from tests.graded_samples import make_groups, write_samples
 from tests.tiny_models import save_tiny_model
@@ -89,26 +98,110 @@ def test_merged_and_separate_rows_give_the_same_losses(make: Make, tmp_path: Pat
     assert runs[0] == pytest.approx(runs[1], rel=1e-4)
 
 
-def test_an_interrupted_run_resumes_with_the_same_bytes(
-    make: Make, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    whole = train(make(), tmp_path / "whole")
-    steps = []
+WARM = {"warmup": {"limit": 6, "epochs": 2}, "added_layers": 2, "optimizer": {"algorithm": "muon", "warmup_steps": 1}}
 
-    def save_once(*arguments: Any) -> None:
-        save_checkpoint(*arguments)
-        steps.append(arguments)
-        if len(steps) in (1, 3):
+
+def interrupt(monkeypatch: pytest.MonkeyPatch, *, after: tuple[int, ...]) -> None:
+    """Let training stop after the checkpoints of these steps."""
+
+    def save(*arguments: Any, **options: Any) -> TrainingState:
+        state = save_checkpoint(*arguments, **options)
+        if state.step in after:
             raise KeyboardInterrupt
+        return state
 
-    monkeypatch.setattr("quorum.evaluator.train.save_checkpoint", save_once)
+    monkeypatch.setattr("quorum.evaluator.train.save_checkpoint", save)
+
+
+@pytest.mark.parametrize("sections", [{}, WARM], ids=["plain", "warm-up"])
+def test_an_interrupted_run_resumes_with_the_same_bytes(
+    make: Make, sections: Fields, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    whole = train(make(**sections), tmp_path / "whole")
+    interrupt(monkeypatch, after=(1, 4))
     for _ in range(2):
         with pytest.raises(KeyboardInterrupt):
-            train(make(), tmp_path / "cut")
-    cut = train(make(), tmp_path / "cut")
+            train(make(**sections), tmp_path / "cut")
+    cut = train(make(**sections), tmp_path / "cut")
     for name in ("model.safetensors", "quorum.json", "config.json", "tokenizer.json"):
         assert (cut / name).read_bytes() == (whole / name).read_bytes()
     assert losses(tmp_path / "cut") == losses(tmp_path / "whole")
+
+
+def test_a_run_that_began_with_unused_candidates_keeps_its_steps(
+    make: Make, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    data = {"paths": [str(tmp_path / "samples.jsonl")], "pairs": 1}
+    recipe = make(loss={"margin": 1.0}, data=data, validation=None, run={"epochs": 1, "checkpoint_every": 1})
+    with monkeypatch.context() as earlier:
+        earlier.setattr(Planner, "verdict", partialmethod(Planner.verdict, keep_unused=True))
+        whole = train(recipe, tmp_path / "whole")
+        interrupt(earlier, after=(1,))
+        with pytest.raises(KeyboardInterrupt):
+            train(recipe, tmp_path / "cut")
+    weights = [(model / "model.safetensors").read_bytes() for model in (whole, train(recipe, tmp_path / "cut"))]
+    assert weights[0] == weights[1] != (train(recipe, tmp_path / "new") / "model.safetensors").read_bytes()
+
+
+@pytest.mark.parametrize("architecture", ["llama", "qwen2"])
+def test_added_layers_leave_the_model_as_it_is(make: Make, architecture: str, tmp_path: Path) -> None:
+    run = {"max_steps": 2, "gradient_checkpointing": True}
+    model = train(make(architecture, **WARM, run=run), tmp_path / "run")
+    before, after = (AutoModelForCausalLM.from_pretrained(folder) for folder in (tmp_path / architecture, model))
+    assert after.config.num_hidden_layers == before.config.num_hidden_layers + 2
+    assert all(torch.equal(weight, after.state_dict()[name]) for name, weight in before.state_dict().items())
+    held_out = next(read_rows([tmp_path / "run" / "evaluations" / "held-out.jsonl"]))
+    (score,) = Scorer.from_pretrained(str(model)).score(held_out.problem, [held_out.generation])
+    assert score == pytest.approx(held_out.reward_model_score, abs=1e-4)
+
+
+def test_the_warm_up_works_without_token_trees_and_single_token_labels(make: Make, tmp_path: Path) -> None:
+    recipe = make("gpt_neo", splits_labels=True, warmup={"limit": 2, "epochs": 6, "lr": 0.01}, validation=None)
+    train(recipe, tmp_path / "run")
+    lines = [json.loads(line) for line in (tmp_path / "run" / "metrics.jsonl").read_text().splitlines()]
+    found = [line["warmup_loss"] for line in lines if "warmup_loss" in line]
+    assert found[-1] < 0.5 * found[0]
+    with pytest.raises(InputError, match=r"gpt_neo models are not supported. Use --set added_layers=0"):
+        train(make("gpt_neo", added_layers=2), tmp_path / "other")
+
+
+def test_the_warm_up_refuses_test_problems_and_leaves_out_validation_problems(make: Make, tmp_path: Path) -> None:
+    held_out = str(tmp_path / "held-out.problems")
+    assert len(load_training_data(make(warmup={"paths": [held_out]})).solutions) == len(
+        load_training_data(make(warmup={})).solutions
+    )
+    with pytest.raises(InputError, match=r"held-out.problems contains 4 problems of"):
+        load_training_data(make(warmup={"paths": [held_out]}, disjoint_from=[held_out]))
+
+
+def test_without_a_recipe_problems_are_held_out(tmp_path: Path) -> None:
+    data = load_training_data(default_recipe([write_samples(tmp_path / "samples.jsonl", 20)], "model"))
+    held_out = {group.problem for group in data.validation.groups}
+    assert 3 <= len(held_out) == 20 - len(data.groups) <= 6
+    assert held_out.isdisjoint([*(group.problem for group in data.groups), *(problem for problem, _ in data.solutions)])
+
+
+@pytest.mark.parametrize(
+    ("right_score", "num_problems", "expected"),
+    [
+        (0.9, 10, r"majority vote: \+50.0 points .* on 20 held-out problems.\nServe it: quorum serve --generator g "),
+        (0.1, 10, "^The evaluator is no better than chance"),
+        (0.9, 2, "^Only 2 held-out problems"),
+    ],
+)
+def test_a_run_ends_with_its_gain(right_score: float, num_problems: int, expected: str, tmp_path: Path) -> None:
+    folder = RunFolder(tmp_path)
+    folder.model.mkdir()
+    folder.evaluations.mkdir()
+    write_card(ModelCard(kind="evaluator", figures={"num_held_out": 20}), folder.model)
+    samples = [("#### 1", right_score), ("#### 2", 0.1), ("#### 2", 0.1)]
+    rows = [
+        Row(id=f"{p}", sample=i, problem=f"{p}?", expected_answer="1", generation=text, reward_model_score=s, model="g")
+        for p in range(num_problems)
+        for i, (text, s) in enumerate(samples)
+    ]
+    write_rows(rows, folder.evaluations / "held-out.jsonl")
+    assert re.search(expected, conclusion(folder))
 
 
 def test_lora_and_bf16(make: Make, tmp_path: Path) -> None:
@@ -197,16 +290,11 @@ def test_validation_needs_problems_with_both_kinds(make: Make, tmp_path: Path) -
         train(make(validation={"paths": [str(right)]}), tmp_path / "run")
 
 
-def test_auroc_within_problems(make: Make) -> None:
+def test_auroc_within_problems() -> None:
     """An evaluator that only knows which problems are hard has AUROC 0.5 within problems, and more overall."""
     groups = make_groups(3)
-
-    class Knows:
-        def logprobs(self, problem: str, solutions: list[str]) -> list[tuple[float, float]]:
-            return [(-1.0, -2.0) if problem == groups[0].problem else (-2.0, -1.0)] * len(solutions)
-
-    problems: Any = scores_of(Knows(), groups)  # type: ignore[arg-type]
-    assert aurocs(problems)[0] == 0.5
+    scores = [[0.9 if group is groups[0] else 0.1] * len(group.candidates) for group in groups]
+    assert aurocs(problem_scores(groups, scores))[0] == 0.5
 
 
 def test_stops_if_the_loss_is_not_finite(make: Make, tmp_path: Path) -> None:
