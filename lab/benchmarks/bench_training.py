@@ -59,7 +59,9 @@ def print_sizes(folder: Path) -> None:
         start = time.process_time()
         recipe = sized.recipe(str(write_shape(sized.size, folder / sized.size)), folder)
         gib = estimate(sized.trainer.job, recipe, num_gpus=sized.num_gpus).memory.total / GIB
-        print(f"| {sized.title} | {sized.num_gpus} | {gib:.1f} | {sized.limit_gib} | {time.process_time() - start:.0f} |")
+        print(
+            f"| {sized.title} | {sized.num_gpus} | {gib:.1f} | {sized.limit_gib} | {time.process_time() - start:.0f} |"
+        )
 
 
 def small_recipe(args: Any, folder: Path) -> SsftRecipe:
@@ -90,7 +92,7 @@ def peak_bytes(work: Callable[[], object]) -> int:
 def count_existing() -> None:
     """Show all existing tensors to the active counter."""
     for tensor in gc.get_objects():
-        if type(tensor) in (torch.Tensor, torch.nn.Parameter):
+        if type(tensor) in (torch.Tensor, torch.nn.Parameter) and not tensor.is_meta:
             tensor.detach()
 
 

@@ -2,7 +2,7 @@
 
 import argparse
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 from quorum.commands.files import check_not_read, print_counts
@@ -23,11 +23,17 @@ from quorum.samples.exports import (
     TRAINING_FORMATS,
     TrainingOptions,
     prompt_of,
+    reasoning_of,
     seed_files,
     write_training_data,
 )
 from quorum.terminal import with_progress
 
+OWN_PROMPT = "the samples were drawn with your own prompt, which is left out. To write it, name it with --prompt."
+REASONING = (
+    "the replies start with their reasoning. Some chat templates, such as DeepSeek-R1's, drop it in other trainers; to "
+    "keep it, add --template MODEL."
+)
 EXAMPLES = (
     "quorum export samples.jsonl --to preferences -o pairs.jsonl",
     "quorum export samples.jsonl --to nemo-skills -o exported",
@@ -73,6 +79,12 @@ def _add_training_arguments(parser: argparse.ArgumentParser) -> None:
         help="prompt to write, as in `quorum sample` (default: the one that a sample's `prompt` names, or only the "
         "problem)",
     )
+    group.add_argument(
+        "--template",
+        metavar="MODEL",
+        help="write texts in this model's chat template instead of messages; keeps reasoning that the template would "
+        "drop in training",
+    )
     add_grade_arguments(parser)
     add_judge_argument(parser)
 
@@ -92,14 +104,14 @@ def run(args: argparse.Namespace) -> int:
             seed=args.seed,
             template=SolutionPrompt.from_name(args.prompt or "problem").chat,
             prompts={} if args.prompt else {prompt.label(is_chat=True): prompt.chat for prompt in known},
+            render=None if args.template is None else _renderer(args.template),
         )
-        unknown: set[str] = set()
-        rows = _noting_prompts(read_graded(args, counts), options, unknown)
+        notes: set[str] = set()
+        rows = _noting(read_graded(args, counts), options, notes, has_prompt=bool(args.prompt))
         num_records, num_problems = write_training_data(rows, args.output, TRAINING_FORMATS[args.to], options)
         source = f" from {counted(num_problems, 'problem')}"
-        if unknown and not args.prompt:
-            text = "the samples were drawn with your own prompt, which is left out. To write it, name it with --prompt."
-            print(f"note: {text}", file=sys.stderr)
+        for note in sorted(notes):
+            print(f"note: {note}", file=sys.stderr)
     else:
         _check_no_training_options(args)
         rows = read_rows(args.files, options=read_options(args), counts=counts)
@@ -109,13 +121,35 @@ def run(args: argparse.Namespace) -> int:
     return 0
 
 
-def _noting_prompts(rows: Iterable[Row], options: TrainingOptions, unknown: set[str]) -> Iterator[Row]:
-    """The rows. The prompts that `options` does not know are added to `unknown`."""
+def _noting(rows: Iterable[Row], options: TrainingOptions, notes: set[str], *, has_prompt: bool) -> Iterator[Row]:
+    """The rows. What their records may lose is added to `notes`."""
     for row in rows:
-        prompt = prompt_of(row)
-        if prompt is not None and prompt not in options.prompts:
-            unknown.add(prompt)
+        if not has_prompt and (prompt := prompt_of(row)) is not None and prompt not in options.prompts:
+            notes.add(OWN_PROMPT)
+        if options.render is None and reasoning_of(row):
+            notes.add(REASONING)
         yield row
+
+
+def _renderer(model: str) -> Callable[[str, str, str | None], tuple[str, str]]:
+    """Puts a question and its reply into a model's chat template, as trainers expect texts.
+
+    They add the tokenizer's own first token themselves, and end-of-sequence unless the reply ends with it.
+    """
+    from quorum.models.loading import load_tokenizer
+    from quorum.models.replies import chat_texts
+
+    tokenizer = load_tokenizer(model)
+    if not tokenizer.chat_template:
+        raise InputError(f"{model}: the model has no chat template. Leave out --template.")
+    added = tokenizer.bos_token if tokenizer.bos_token_id in tokenizer("")["input_ids"] else ""
+
+    def render(question: str, solution: str, reasoning: str | None) -> tuple[str, str]:
+        prompt, reply = chat_texts(tokenizer, [("user", question)], solution, reasoning)
+        before, end, _ = reply.rpartition(tokenizer.eos_token)
+        return prompt.removeprefix(added), before + end or reply
+
+    return render
 
 
 def _check_no_training_options(args: argparse.Namespace) -> None:

@@ -125,6 +125,8 @@ class TrainingOptions:
         seed: of the random choices. Those of a problem depend only on the seed and its id.
         template: the user's message, with `{problem}` in place of the question, if `prompts` lacks the sample's.
         prompts: the message for each name in the `prompt` field of samples.
+        render: makes the texts of prompt and reply from question, solution and reasoning, in a model's chat template.
+            Without it, records hold messages.
     """
 
     per_problem: int = 4
@@ -132,6 +134,7 @@ class TrainingOptions:
     seed: int = 0
     template: str = "{problem}"
     prompts: Mapping[str, str] = field(default_factory=dict)
+    render: Callable[[str, str, str | None], tuple[str, str]] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,24 +180,28 @@ def write_training_data(
 def _preferences(rows: Sequence[Row], options: TrainingOptions) -> Iterator[Record]:
     chosen = itertools.cycle(_correct(rows, options))
     for good, bad in zip(chosen, _incorrect(rows, options)[: options.per_problem], strict=False):
-        yield {"prompt": _question(rows, good, options), "chosen": _reply(good), "rejected": _reply(bad)}
+        question = _question(rows, good, options)
+        (prompt, better), (_, worse) = (_exchange(question, row, options) for row in (good, bad))
+        yield {"prompt": prompt, "chosen": better, "rejected": worse}
 
 
 def _sft(rows: Sequence[Row], options: TrainingOptions) -> Iterator[Record]:
     for row in _correct(rows, options)[: options.per_problem]:
-        yield {"prompt": _question(rows, row, options), "completion": _reply(row)}
+        prompt, completion = _exchange(_question(rows, row, options), row, options)
+        yield {"prompt": prompt, "completion": completion}
 
 
 def _kto(rows: Sequence[Row], options: TrainingOptions) -> Iterator[Record]:
     for label, found in ((True, _correct(rows, options)), (False, _incorrect(rows, options))):
         for row in found[: options.per_problem]:
-            yield {"prompt": _question(rows, row, options), "completion": _reply(row), "label": label}
+            prompt, completion = _exchange(_question(rows, row, options), row, options)
+            yield {"prompt": prompt, "completion": completion, "label": label}
 
 
 def _correct(rows: Sequence[Row], options: TrainingOptions) -> list[Row]:
     """The complete correct solutions with different texts, in random order."""
     found = (row for row in rows if row.symbolic_correct is True and row.finish_reason != "length")
-    return list({row.generation: row for row in _shuffled(found, options)}.values())
+    return list({(reasoning_of(row), row.generation): row for row in _shuffled(found, options)}.values())
 
 
 def _incorrect(rows: Sequence[Row], options: TrainingOptions) -> list[Row]:
@@ -222,13 +229,13 @@ def _score(row: Row) -> float:
     return -1.0 if row.reward_model_score is None or row.has_nan_score else row.reward_model_score
 
 
-def _question(rows: Sequence[Row], sample: Row, options: TrainingOptions) -> list[dict[str, str]]:
+def _question(rows: Sequence[Row], sample: Row, options: TrainingOptions) -> str:
     """The user's message that a sample answered."""
     text = next((row.problem for row in rows if row.problem), None)
     if text is None:
         raise InputError(f"problem {shown(rows[0].id)} has no text. Add `problem` to its rows.")
     template = options.prompts.get(prompt_of(sample) or "", options.template)
-    return [{"role": "user", "content": template.replace("{problem}", text)}]
+    return template.replace("{problem}", text)
 
 
 def prompt_of(sample: Row) -> str | None:
@@ -237,11 +244,19 @@ def prompt_of(sample: Row) -> str | None:
     return prompt if isinstance(prompt, str) and _PROMPT.fullmatch(prompt) else None
 
 
-def _reply(row: Row) -> list[dict[str, str]]:
-    """The assistant's message. Reasoning comes first, in the tags that most reasoning models write."""
-    reasoning = (row.model_extra or {}).get("reasoning")
+def reasoning_of(sample: Row) -> str | None:
+    """What the model thought before it wrote the solution."""
+    reasoning = (sample.model_extra or {}).get("reasoning")
+    return reasoning if isinstance(reasoning, str) and reasoning else None
+
+
+def _exchange(question: str, row: Row, options: TrainingOptions) -> tuple[object, object]:
+    """The prompt and the reply. In messages, reasoning comes first, in the tags that most reasoning models write."""
+    reasoning = reasoning_of(row)
+    if options.render is not None:
+        return options.render(question, row.generation, reasoning)
     thought = f"<think>\n{reasoning}\n</think>\n\n" if reasoning else ""
-    return [{"role": "assistant", "content": thought + row.generation}]
+    return [{"role": "user", "content": question}], [{"role": "assistant", "content": thought + row.generation}]
 
 
 TRAINING_FORMATS = {

@@ -5,11 +5,11 @@ from typing import Any
 
 import torch
 from torch import Tensor
-from transformers import AutoModelForCausalLM, PreTrainedModel, PreTrainedTokenizerBase
+from transformers import PreTrainedModel, PreTrainedTokenizerBase
 
 from quorum.errors import InputError, QuorumError
-from quorum.models.loading import load_tokenizer, read_weights
-from quorum.training.models import add_adapters, base_model
+from quorum.models.loading import load_tokenizer
+from quorum.training.models import add_adapters, base_model, load_model
 from quorum.training.settings import TrainingRecipe
 
 
@@ -62,7 +62,7 @@ def check_export(folder: Path) -> None:
         QuorumError: it cannot be loaded, or lacks weights.
     """
     try:
-        read_weights(AutoModelForCausalLM, str(folder), dtype="auto")
+        load_model(str(folder), dtype=None)
         load_tokenizer(str(folder))
     except InputError as error:
         raise QuorumError(

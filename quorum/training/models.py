@@ -21,7 +21,7 @@ from transformers import (
 from transformers.models.auto.modeling_auto import MODEL_FOR_CAUSAL_LM_MAPPING_NAMES
 
 from quorum.errors import InputError
-from quorum.models.loading import read_config, read_weights
+from quorum.models.loading import language_model_class, read_config, read_weights
 from quorum.models.model_folder import local_folder
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS
 from quorum.models.transformers_engine import round_up
@@ -141,17 +141,21 @@ def _refusing_settings(section: ModelSection) -> Iterator[None]:
         raise InputError(f"model: {name} does not support these settings: {_first_line(error)}") from error
 
 
-def load_model(name: str, *, attention: str | None = None, dtype: torch.dtype = torch.float32) -> PreTrainedModel:
+def load_model(
+    name: str, *, attention: str | None = None, dtype: torch.dtype | None = torch.float32
+) -> PreTrainedModel:
     """Load a model folder or a model from the Hugging Face hub. Only safetensors weights are accepted.
 
     Args:
         attention: transformers' name of the implementation; None leaves the choice to it.
+        dtype: None keeps that of the files.
 
     Raises:
         InputError: there is no such model, or its weights are incomplete or not safetensors.
     """
     source = str(local_folder(name) or name)
-    model: PreTrainedModel = read_weights(AutoModelForCausalLM, source, dtype=dtype, attn_implementation=attention)
+    factory = language_model_class(read_config(source))
+    model: PreTrainedModel = read_weights(factory, source, dtype=dtype or "auto", attn_implementation=attention)
     return model
 
 

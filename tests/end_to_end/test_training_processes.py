@@ -8,6 +8,7 @@ import json
 import os
 import subprocess
 import sys
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -38,11 +39,12 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("processes")
     data = folder / "train.jsonl"
     data.write_text("".join(row.to_json() + "\n" for row in arith_problems("train", limit=100)))
+    (folder / "validation.jsonl").write_text(next(arith_problems("validation")).to_json())
     recipe = {
-        "model": {"from": str(save_tiny_model(folder / "start"))},
+        "model": {"from": str(save_tiny_model(folder / "start", num_hidden_layers=1))},
         "data": [{"path": str(data)}],
         "length": {"max_tokens": 200, "skip_too_long": True},
-        "batch": {"tokens": 1500, "micro_tokens": 400},  # an odd number of batches a step: one process has one less
+        "batch": {"tokens": 500, "micro_tokens": 100},  # often three passes a step: one process has one less
         "optimizer": {"lr": 1e-2, "warmup_steps": 2},
         "run": {"max_steps": 8, "log_every": 1, "checkpoint_every": 3},
     }
@@ -110,6 +112,18 @@ def test_sharded_adapters_in_bf16_are_merged(folder: Path) -> None:
     assert changed == {"q_proj", "k_proj", "v_proj", "o_proj", "gate_proj", "up_proj", "down_proj"}
     losses = metrics(folder / "adapters", "loss")
     assert losses[-1] < losses[0] - 0.05
+
+
+def test_checkpoints_of_adapters_leave_out_the_frozen_model(folder: Path) -> None:
+    *_, last = sorted((folder / "adapters" / "checkpoints").iterdir())
+    for path in last.glob("deepspeed/*model_states.pt"):
+        with zipfile.ZipFile(path) as file:
+            stored = sum(part.file_size for part in file.infolist() if "/data/" in part.filename)
+        assert stored < 400 * 32  # half of the embeddings in bf16
+
+
+def test_sharded_weights_are_validated_by_all_processes(folder: Path) -> None:
+    assert metrics(folder / "adapters", "validation_accuracy") == [0.0]
 
 
 def test_a_sharded_run_resumes_with_the_same_weights(folder: Path) -> None:

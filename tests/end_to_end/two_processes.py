@@ -19,6 +19,7 @@ from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
 from quorum.generator.ssft import train as module
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.models.scripted import ScriptedEngine
+from quorum.training import logprobs
 from quorum.training.run_folder import seed_step
 from tests.end_to_end.test_train_sequential import COMMAND, WITH_DEEPSPEED
 from tests.sums import program
@@ -26,7 +27,8 @@ from tests.sums import program
 
 def train(name: str, *, stage: int, precision: str = "fp32", **changes: Any) -> None:
     fields = {**json.loads(Path("recipe.json").read_text()), **changes}
-    fields["run"] |= {"deepspeed": {"zero_optimization": {"stage": stage}}, "precision": precision}
+    zero = {"stage": stage, "stage3_param_persistence_threshold": 0}  # or tiny weights are never sharded
+    fields["run"] |= {"deepspeed": {"zero_optimization": zero}, "precision": precision}
     module.train(check_recipe(SsftRecipe, fields, name), Path(name))
 
 
@@ -84,10 +86,12 @@ def train_sequential(folder: Path) -> None:
 
 def main() -> None:
     train_sequential(Path("sequential"))
+    logprobs.LOGITS_PER_CHUNK = 400 * 150  # so that processes have different numbers of chunks
     for stage in (0, 2, 3):
         train(f"zero{stage}", stage=stage)
     train_evaluator("joint")
-    train("adapters", stage=3, precision="bf16", lora={"rank": 4})
+    validation = {"path": "validation.jsonl", "every": 99, "max_tokens": 2}  # one process has nothing to sample
+    train("adapters", stage=3, precision="bf16", lora={"rank": 4}, validation=validation)
     setattr(module, "seed_step", interrupted_after(5))  # noqa: B010
     try:
         train("resumed", stage=3)

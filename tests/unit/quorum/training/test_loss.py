@@ -8,6 +8,8 @@ import torch
 from torch import Tensor, nn
 
 from quorum.errors import InputError
+from quorum.models.token_trees import NO_MERGING
+from quorum.training import logprobs
 from quorum.training.examples import Examples, collate, collate_packed, to_examples
 from quorum.training.logprobs import check_packing, completion_loss, target_logprobs
 from tests.tiny_models import ARCHITECTURES, arith_texts, tiny_model, tiny_tokenizer
@@ -89,6 +91,54 @@ def test_the_loss_equals_that_of_transformers(architecture: str) -> None:
     theirs = model(input_ids=batch.input_ids_BT, labels=labels_BT).loss
     ours = completion_loss(model, model.get_output_embeddings(), batch, num_targets=len(batch.targets_N))  # type: ignore[no-untyped-call]
     assert float(ours.detach()) == pytest.approx(float(theirs.detach()), rel=1e-5)
+
+
+@pytest.mark.parametrize(
+    ("architecture", "config", "expected"),
+    [
+        ("llama", {"tie_word_embeddings": True}, (1.0, None)),
+        ("gemma2", {"head_dim": 8, "final_logit_softcapping": 3.0}, (1.0, 3.0)),
+        ("granite", {"logits_scaling": 4.0}, (0.25, None)),
+    ],
+)
+def test_chunks_and_checkpointing_change_neither_loss_nor_gradient(
+    architecture: str, config: dict[str, object], expected: tuple[float, float | None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    model = tiny_model(architecture, **config).train()
+    output_layer, examples = model.get_output_embeddings(), arith_examples(3)
+    whole_loss, whole = gradients(model, output_layer, examples, [[0, 1, 2]])
+    transform = logprobs._transforms[output_layer]
+    assert (transform.scale, transform.cap) == pytest.approx(expected)
+    monkeypatch.setattr(logprobs, "LOGITS_PER_CHUNK", 7 * 400)
+    monkeypatch.setattr(logprobs, "logits_at", None)
+    (getattr(model, "activation_checkpointing_enable", None) or model.gradient_checkpointing_enable)()
+    loss, gradient = gradients(model, output_layer, examples, [[0, 1, 2]])
+    assert loss == pytest.approx(whole_loss, rel=1e-5)
+    assert float((gradient - whole).norm() / whole.norm()) < 1e-5
+
+
+def test_a_model_that_changes_its_logits_in_another_way_is_not_chunked(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(logprobs, "LOGITS_PER_CHUNK", 7 * 400)
+    model, batch = tiny_model(), collate(arith_examples(1), [0])
+    model.register_forward_hook(lambda _, __, output: SimpleNamespace(logits=output.logits.abs()))
+    expected = model(input_ids=batch.input_ids_BT).logits[0, batch.index_N].log_softmax(-1)
+    found = target_logprobs(model, model.get_output_embeddings(), batch)
+    assert torch.allclose(found, expected.gather(1, batch.targets_N[:, None])[:, 0], atol=1e-5)
+
+
+@pytest.mark.parametrize("width_multiple", [1, 32])
+def test_rows_of_different_lengths_need_no_dense_mask(width_multiple: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    attention, masks = torch.nn.functional.scaled_dot_product_attention, []
+
+    def spy(*tensors: Tensor, attn_mask: Tensor | None, **options: object) -> Tensor:
+        masks.append(attn_mask)
+        return attention(*tensors, attn_mask=attn_mask, **options)
+
+    monkeypatch.setattr(torch.nn.functional, "scaled_dot_product_attention", spy)
+    model, groups = tiny_model(), [[([5, 6], [7, 8, 9, 10])], [([4], [3])]]
+    options = {"cost": NO_MERGING, "device": model.device, "dtype": model.dtype, "width_multiple": width_multiple}
+    logprobs.completion_logprobs(model, model.get_output_embeddings(), groups, **options)
+    assert set(masks) == {None}
 
 
 def test_packing_is_checked_on_the_shortest_texts(monkeypatch: pytest.MonkeyPatch) -> None:

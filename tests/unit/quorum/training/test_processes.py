@@ -1,24 +1,28 @@
 """Connecting the processes of a run."""
 
-import atexit
-from datetime import timedelta
+import contextlib
+import os
 from typing import Any
 
 import pytest
 import torch
 from torch import distributed
 
-from quorum.training.processes import connect
+from quorum.errors import InputError
+from quorum.training import processes
+from quorum.training.processes import Process, noting_failure
 
 
-def test_processes_wait_for_hours_while_the_first_one_validates(monkeypatch: pytest.MonkeyPatch) -> None:
-    timeouts = []
-
-    def connected(_: str, **settings: Any) -> None:
-        timeouts.append(settings["timeout"])
-
-    monkeypatch.setattr(distributed, "is_initialized", lambda: False)
-    monkeypatch.setattr(distributed, "init_process_group", connected)
-    monkeypatch.setattr(atexit, "register", lambda _: None)
-    connect(torch.device("cpu"))
-    assert timeouts[0] > timedelta(days=1)
+def test_only_a_process_that_succeeded_waits_for_the_others_at_exit(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Under NCCL, leaving the group blocks while the others are in an exchange, and the launcher sees no failure."""
+    calls: list[Any] = []
+    monkeypatch.setattr(distributed, "is_initialized", lambda: True)
+    monkeypatch.setattr(distributed, "destroy_process_group", lambda: calls.append("left the group"))
+    monkeypatch.setattr(os, "_exit", calls.append)
+    process = Process(rank=0, num_ranks=2, device=torch.device("cpu"))
+    for error in (RuntimeError("out of memory"), InputError("a bad row"), KeyboardInterrupt(), None):
+        with contextlib.suppress(BaseException), noting_failure(process):
+            if error is not None:
+                raise error
+        processes._disconnect()
+    assert calls == [1, 2, 130, "left the group"]
