@@ -203,7 +203,12 @@ def _train(args: argparse.Namespace, recipe: Any) -> int:
         model = run_on_ranks(train, num_ranks=args.gpus) if starts_ranks else train()
     if is_first():  # torchrun starts several processes
         print(model, flush=True)
-        if args.trainer != "sequential":  # it names its next commands itself
+        if args.trainer == "evaluator":
+            from quorum.commands.trained_evaluator import conclusion
+            from quorum.training.run_folder import RunFolder
+
+            print(inert(conclusion(RunFolder(args.output))), file=sys.stderr)
+        elif args.trainer != "sequential":  # it names its next commands itself
             card = read_card(model)
             use = SCORE_WITH if card is not None and card.kind == "evaluator" else SAMPLE_WITH
             print(use.format(shlex.quote(str(model))), file=sys.stderr)
