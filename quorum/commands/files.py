@@ -1,17 +1,19 @@
 """Checks on the files that commands read and write, made before the work starts, and messages about reading."""
 
 import os
+import shlex
 import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from quorum.errors import InputError
+from quorum.errors import InputError, place_of
 from quorum.reranking.naming import counted
 from quorum.samples import ReadCounts
 from quorum.samples.output import NAMES
 from quorum.samples.sources import STDIN, data_files
+from quorum.samples.trial import UnclearFile
 from quorum.samples.write import is_stream
-from quorum.terminal import inert
+from quorum.terminal import inert, say
 
 STDIN_FILE = Path("/dev/stdin")
 OUTPUT_HELP = f"file, whose name decides the format: {NAMES}"
@@ -59,6 +61,37 @@ def check_not_read(paths: Sequence[Path], *outputs: Path | None) -> None:
         for output in written:
             if source.exists() and output.samefile(source):
                 raise InputError(f"{output} is both input and output. Name another output with -o.")
+
+
+def choose_reading(error: InputError, arguments: Sequence[str]) -> list[str]:
+    """Print a file's readings with their complete commands, and ask for one if the user is at a terminal.
+
+    Args:
+        error: what stopped the command.
+        arguments: of the command.
+
+    Returns:
+        The arguments to run it with again; empty if the user chose none.
+
+    Raises:
+        InputError: the error, if it is of another kind.
+    """
+    if not isinstance(error, UnclearFile):
+        raise error
+    say(f"quorum: {place_of(error.path, 1)}: {error.described(shlex.join(['quorum', *arguments]))}")
+    if str(STDIN) in arguments or not (sys.stdin and sys.stdin.isatty() and sys.stderr.isatty()):
+        return []
+    choices = {str(number): advice for number, advice in enumerate(error.advice, 1)}
+    while True:
+        print(
+            f"\nRun which one? Enter its number ({', '.join(choices)}), or nothing to stop: ",
+            end="",
+            file=sys.stderr,
+            flush=True,
+        )
+        reply = sys.stdin.readline().strip().rstrip(".")
+        if not reply or reply in choices:
+            return [*arguments, *choices[reply].arguments] if reply else []
 
 
 def print_counts(counts: ReadCounts) -> None:

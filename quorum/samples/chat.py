@@ -9,6 +9,7 @@ from quorum.answers.equivalence import has_choices
 from quorum.samples.columns import TEXT, column_named
 
 QUESTIONER, SOLVER = ("user", "human"), ("assistant", "gpt", "model", "bot")  # roles
+ROLES = ("user", "assistant")  # our names for the two
 
 # The user's turn in the templates of ChatML (Qwen), Llama 3, Gemma, DeepSeek and Mistral.
 _USER_TURN = re.compile(
@@ -23,8 +24,13 @@ _PLAIN_TURNS = re.compile(r"\A\s*(?:system\n.*?\n)?user\n(.*)\n(?:assistant|mode
 
 
 def is_conversation(value: object) -> bool:
-    """Whether a value is a list of messages, such as `[{"role": "user", "content": "..."}]`."""
-    return isinstance(value, list) and bool(value) and all(_role(message) is not None for message in value)
+    """Whether a value is a list of messages, such as `[{"role": "user", "content": "..."}]`.
+
+    The Responses API puts reasoning and calls of tools between them, which have a `type` and no role.
+    """
+    if not isinstance(value, list) or not all(_role(m) or (isinstance(m, dict) and "type" in m) for m in value):
+        return False
+    return any(_role(message) in ("system", *QUESTIONER, *SOLVER) for message in value)
 
 
 def question_text(value: object) -> object:
@@ -49,21 +55,16 @@ def solution_text(value: object) -> object:
     return value
 
 
-def ends_with_solution(value: object) -> bool:
-    """Whether a value is a conversation in which the model has the last word."""
-    return isinstance(value, list) and is_conversation(value) and _role(value[-1]) in SOLVER
+def last_message(messages: Sequence[object], side: object) -> object:
+    """The text of the user's last message, or of the model's last one after it; None if there is none.
 
-
-def listed_solutions(value: object) -> object:
-    """The list of solutions in the reply of a chat server: `{"choices": [...]}`. Other values stay the same.
-
-    The Responses API has one solution, in its `output`, next to reasoning and calls of tools.
+    Args:
+        side: one of ROLES.
     """
-    while isinstance(value, dict) and (value.keys() & {"choices", "body"}):
-        value = value.get("choices", value.get("body"))
-    if isinstance(value, dict) and isinstance(value.get("output"), list):
-        return [responses_text(value["output"])]
-    return value
+    if side == "user":
+        return _last_message(messages, QUESTIONER)
+    asked = max((i for i, message in enumerate(messages) if _role(message) in QUESTIONER), default=0)
+    return _last_message(messages[asked:], SOLVER)
 
 
 def responses_text(output: Sequence[object]) -> str:

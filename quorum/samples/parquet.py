@@ -14,13 +14,13 @@ READ_ROWS = 256
 GROUP_ROWS = 4096
 
 
-def read_parquet(path: Path) -> Iterator[tuple[int, dict[str, Any]]]:
+def read_parquet(path: Path, stream: BinaryIO) -> Iterator[tuple[int, dict[str, Any]]]:
     """Yield (row number from 1, record). Raises RowError for a damaged file."""
     from pyarrow import ArrowInvalid, parquet
 
     number = 0
     try:
-        with parquet.ParquetFile(path) as file:
+        with parquet.ParquetFile(stream) as file:
             for batch in file.iter_batches(batch_size=READ_ROWS):
                 for record in batch.to_pylist():
                     number += 1
@@ -29,13 +29,13 @@ def read_parquet(path: Path) -> Iterator[tuple[int, dict[str, Any]]]:
         raise RowError(path, number + 1, f"the Parquet file is damaged ({error}). Write it again.") from error
 
 
-def read_arrow(path: Path) -> Iterator[tuple[int, dict[str, Any]]]:
+def read_arrow(path: Path, stream: BinaryIO) -> Iterator[tuple[int, dict[str, Any]]]:
     """Yield (row number from 1, record) of an Arrow file, as `save_to_disk` of the datasets library writes it."""
-    from pyarrow import ArrowInvalid, ipc, memory_map
+    from pyarrow import ArrowInvalid, PythonFile, ipc, memory_map
 
     number = 0
     try:
-        with memory_map(str(path)) as file:
+        with memory_map(str(path)) if path.is_file() else PythonFile(stream, "r") as file:
             is_stream = file.read(6) != b"ARROW1"
             file.seek(0)
             source = ipc.open_stream(file) if is_stream else ipc.open_file(file)

@@ -1,9 +1,11 @@
 """Parse records, and describe what is wrong with them in plain, safe text."""
 
+import contextlib
 import itertools
 import json
 import re
 from collections.abc import Collection, Mapping
+from functools import lru_cache
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any
@@ -32,6 +34,13 @@ _TYPES = {
     "model": "an object",
 }
 _TYPE_ERROR = re.compile(r"(\w+?)(?:_attributes)?_(?:type|parsing|from_float)")
+_PYTHON_TOKEN = re.compile(
+    r"""\s*+('(?:[^'\\]++|\\.)*+'|"(?:[^"\\]++|\\.)*+"|[\[\]{},:]|(?:-?\d[\d.e+-]*+|True|False|None|nan)(?![^\s,:\]}]))""",
+    re.DOTALL,
+)
+_PYTHON_WORDS = {"True": "true", "False": "false", "None": "null", "nan": "NaN"}
+_ESCAPE = re.compile(r"\\(x[0-9a-f]{2}|u[0-9a-f]{4}|U[0-9a-f]{8}|.)", re.DOTALL)
+_ESCAPED = {"n": "\n", "t": "\t", "r": "\r", "\\": "\\", "'": "'", '"': '"'}
 
 
 def parse_object(raw: Raw, path: Path, line: int, *, remedy: str = REMEDY) -> dict[str, Any]:
@@ -54,6 +63,41 @@ def parse_object(raw: Raw, path: Path, line: int, *, remedy: str = REMEDY) -> di
     if not isinstance(value, dict):
         raise RowError(path, line, f"a row must be a JSON object; got {shown(value)}. {remedy}")
     return value
+
+
+@lru_cache(maxsize=16)  # each sample of a record asks for the same cells
+def _from_text(text: str) -> Any:
+    for convert in (str, _python_as_json):
+        with contextlib.suppress(ValueError):
+            return from_json(convert(text))
+    return text
+
+
+def from_text(text: str) -> Any:
+    """The list or object that was saved as a text, in JSON or by `str` of Python or NumPy; otherwise the text."""
+    return _from_text(text) if text[:1] + text[-1:] in ("[]", "{}") else text
+
+
+def _python_as_json(text: str) -> str:
+    """Rewrite the tokens of a Python value as JSON. NumPy writes no commas between the elements of an array."""
+    parts, position, ends_value = list[str](), 0, False
+    while position < len(text):
+        match = _PYTHON_TOKEN.match(text, position)
+        if match is None:
+            raise ValueError("not a Python value")
+        token, position = match[1], match.end()
+        if token[0] in "'\"":
+            token = json.dumps(_ESCAPE.sub(_unescaped, token[1:-1]))
+        if ends_value and token not in ",:]}":
+            parts.append(",")
+        parts.append(_PYTHON_WORDS.get(token, token))
+        ends_value = token not in ",:[{"
+    return "".join(parts)
+
+
+def _unescaped(match: re.Match[str]) -> str:
+    code = match[1]
+    return chr(int(code[1:], 16)) if len(code) > 1 else _ESCAPED.get(code, match[0])
 
 
 def _json_error(raw: bytes, path: Path, line: int, message: str, remedy: str) -> RowError:

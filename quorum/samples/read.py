@@ -3,16 +3,19 @@
 import contextlib
 import itertools
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from pydantic import ValidationError
 
 from quorum.errors import IN_MEMORY, InputError, RowError, place_of
-from quorum.samples.detection import AHEAD, REMEDY, advice_if_none_correct, chosen_importer, detected
-from quorum.samples.importers.base import Importer, Numbering, Origin, Place
+from quorum.samples.archives import Archives
+from quorum.samples.detection import AHEAD, REMEDY, Detector, advice_if_none_correct, check_options
+from quorum.samples.importers.base import Numbering, Origin, Place
 from quorum.samples.importers.canonical import CANONICAL
 from quorum.samples.importers.nemo_skills import NEMO_SKILLS, check_same_problem, ends_early, group_of, seed_of
+from quorum.samples.importers.table import Layout
 from quorum.samples.key_table import KeyTable, Seen
 from quorum.samples.parse import SAME_NAMES, Raw, field_error, parse_object, shown, shown_keys
 from quorum.samples.rows import (
@@ -25,7 +28,8 @@ from quorum.samples.rows import (
     ScoreRange,
     Transform,
 )
-from quorum.samples.sources import STDIN, data_files, raw_records
+from quorum.samples.sources import STDIN, data_files, raw_records, unpacked
+from quorum.samples.trial import Reader
 
 Records = Callable[[Path], Iterator[tuple[int, Raw]]]  # file to its records, each with its line
 
@@ -59,9 +63,9 @@ def read_records(
 ) -> Iterator[Row]:
     """Like `read_rows`, for records in memory. Error messages call the first record "row 1 of the data"."""
     counts = ReadCounts() if counts is None else counts
-    importer = chosen_importer(options)
+    check_options(options)
     rows = _transformed_rows(
-        [IN_MEMORY], importer, options, counts, lambda _: ((i, dict(record)) for i, record in enumerate(records, 1))
+        [IN_MEMORY], options, counts, lambda _: ((i, dict(record)) for i, record in enumerate(records, 1))
     )
     return distinct_rows(rows, options=options, counts=counts)
 
@@ -79,31 +83,32 @@ def note_if_none_correct(
 
 def placed_rows(paths: Sequence[Path], *, options: ReadOptions, counts: ReadCounts) -> Iterator[tuple[Row, Place]]:
     """Like `read_rows`, but yields each row with its place and keeps duplicates."""
-    importer = chosen_importer(options)
+    check_options(options)
     files = data_files([Path(path) for path in paths])
     if options.score_transform == "minmax" and STDIN in files:
         raise InputError(
             "--score-transform minmax reads its input twice, so it cannot read standard input. Name a file."
         )
-    return _transformed_rows(files, importer, options, counts)
+    return _transformed_rows(files, options, counts)
 
 
 def _transformed_rows(
     files: list[Path],
-    importer: Importer[Any] | None,
     options: ReadOptions,
     counts: ReadCounts,
-    records: Records = raw_records,
+    records: Records | None = None,
 ) -> Iterator[tuple[Row, Place]]:
     """Read the files, after a first pass that finds the range of the scores if the transform needs it."""
-    if options.score_transform == "minmax":
-        score_range = ScoreRange()
-        for _ in _Reader(importer, options, ReadCounts(), score_range, records).rows(files):
-            pass
-        transform: Transform = score_range.scaled
-    else:
-        transform = TRANSFORMS[options.score_transform]
-    yield from _Reader(importer, options, counts, transform, records).rows(files)
+    with Archives() as archives:
+        files, records = unpacked(files, archives), records or partial(raw_records, archives=archives)
+        if options.score_transform == "minmax":
+            score_range = ScoreRange()
+            for _ in _Reader(options, ReadCounts(), score_range, records).rows(files):
+                pass
+            transform: Transform = score_range.scaled
+        else:
+            transform = TRANSFORMS[options.score_transform]
+        yield from _Reader(options, counts, transform, records).rows(files)
 
 
 _LONG_TEXT = 1_000  # characters
@@ -196,13 +201,12 @@ class _Reader:
 
     def __init__(
         self,
-        importer: Importer[Any] | None,
         options: ReadOptions,
         counts: ReadCounts,
         transform: Transform,
         records: Records,
     ) -> None:
-        self._importer = importer
+        self._detect = Detector(options)
         self._options = options
         self._counts = counts
         chosen = ScoreConverter(step_score=options.step_score, transform=transform)
@@ -227,8 +231,8 @@ class _Reader:
 
     def _file(self, path: Path) -> Iterator[tuple[Row, Place]]:
         records = self._records(path)
-        found = detected(path, records, self._importer, self._options)
-        importer = found.importer
+        found = self._detect(path, records)
+        importer = found.reader
         self._counts.add_notes(found.notes)
         if importer is not None:
             self._counts.importers.setdefault(str(path), importer.name)
@@ -271,9 +275,9 @@ class _Reader:
                 else:
                     yield row, (path, line)
 
-    def _converted(self, raw: Raw, importer: Importer[Any] | None, origin: Origin) -> list[Row]:
+    def _converted(self, raw: Raw, importer: Reader | None, origin: Origin) -> list[Row]:
         """All rows of a record. One bad sample makes the whole record bad."""
-        columns = SAME_NAMES if importer is None else importer.columns
+        columns = importer.names if isinstance(importer, Layout) else SAME_NAMES
         try:
             if importer is CANONICAL and self._keeps_scores and isinstance(raw, bytes):
                 return [self._with_chosen_score(Row.model_validate_json(raw))]
@@ -296,7 +300,8 @@ class _Reader:
         if isinstance(value, str):  # as in CSV files
             with contextlib.suppress(ValueError):
                 value = float(value)
-        if isinstance(value, bool) or not isinstance(value, int | float | None):
+        steps = value if isinstance(value, list | tuple) else [value]
+        if any(isinstance(step, bool) or not isinstance(step, int | float | None) for step in steps):
             raise ValueError(f"`{name}` must be a number to rank by; got {shown(value)}")
         return row.model_copy(update={"reward_model_score": self._chosen_scores(value)})
 
@@ -315,10 +320,10 @@ class _Reader:
         if is_empty:
             self._reject(RowError(path, 1, "the file is empty. Leave it out."))
 
-    def _importer_of(self, path: Path) -> Importer[Any] | None:
+    def _importer_of(self, path: Path) -> Reader | None:
         """The importer for a file; None if its first records are unreadable, which reading reports later."""
         try:
-            return detected(path, self._raw_records(path), self._importer, self._options).importer
+            return self._detect(path, self._raw_records(path)).reader
         except InputError:
             return None
 

@@ -3,6 +3,7 @@
 import csv
 import itertools
 import json
+import os
 import re
 import zipfile
 import zlib
@@ -28,8 +29,8 @@ _SPACE = re.compile(rb"[\s,]*")
 class JsonValues:
     """Split a stream into its JSON objects without parsing them. Holds one object and one chunk in memory.
 
-    Iterating yields (line of the first byte, bytes of the object). Accepts one array of objects, or consecutive
-    objects, as in a pretty-printed file. Commas between objects are not checked.
+    Iterating yields (line of the first byte, bytes of the object). Accepts objects in arrays, also nested ones, and
+    consecutive objects, as in a pretty-printed file. Commas between objects are not checked.
 
     Raises:
         ValueError: the stream is cut off, a value is not an object, or an object is longer than `max_bytes`. `line`
@@ -44,17 +45,15 @@ class JsonValues:
         self.line = first_line
 
     def __iter__(self) -> Iterator[tuple[int, bytes]]:
-        in_array = self._next_byte() == b"["
-        if in_array:
-            self._skip_to(self._start + 1)
-        while (byte := self._next_byte()) == b"{":
-            end = self._object_end()
-            yield self.line, self._buffer[self._start : end]
+        depth = 0
+        while (byte := self._next_byte()) in (b"{", b"[") or (depth and byte == b"]"):
+            end = self._object_end() if byte == b"{" else self._start + 1
+            if byte == b"{":
+                yield self.line, self._buffer[self._start : end]
+            else:
+                depth += _BRACKETS[byte]
             self._skip_to(end)
-        if in_array and byte == b"]":
-            self._skip_to(self._start + 1)
-            in_array, byte = False, self._next_byte()
-        if in_array and not byte:
+        if depth and not byte:
             raise ValueError("the array is cut off: the file ends before the closing ]")
         if byte and byte != b"`":  # the end of a fence of Markdown
             found = self._buffer[self._start : self._start + 40].decode(errors="replace")
@@ -112,7 +111,7 @@ _ZSTANDARD = 93  # compression method; zipfile knows it from Python 3.14 on
 _DAMAGED = (zipfile.BadZipFile, zlib.error, EOFError, OSError, RuntimeError, ValueError)
 
 
-def read_eval_log(path: Path, *, max_bytes: int) -> Iterator[tuple[int, bytes | RowError]]:
+def read_eval_log(path: Path, stream: BinaryIO, *, max_bytes: int) -> Iterator[tuple[int, bytes | RowError]]:
     """Yield (number from 1, log) for each sample: a log in the form of inspect_ai's `.json`, with only this sample.
 
     Nothing is unpacked to disk, and memory holds one sample of at most `max_bytes`.
@@ -121,11 +120,12 @@ def read_eval_log(path: Path, *, max_bytes: int) -> Iterator[tuple[int, bytes | 
         RowError: the file is not such a log, or is damaged.
     """
     try:
-        with zipfile.ZipFile(path) as archive:
+        num_bytes = stream.seek(0, os.SEEK_END)
+        with zipfile.ZipFile(stream) as archive:
             entries = {entry.filename: entry for entry in archive.infolist()}  # a retried sample replaces the first
             if START not in entries:
                 raise RowError(path, 1, f"the archive is not a log of inspect_ai: it has no {START}.")
-            if sum(entry.compress_size for entry in archive.infolist()) > path.stat().st_size:
+            if sum(entry.compress_size for entry in archive.infolist()) > num_bytes:
                 raise RowError(path, 1, "the archive is not valid: its files overlap.")
             head = _content(archive, entries[START], max_bytes).rstrip().removesuffix(b"}")
             samples = [
@@ -183,11 +183,12 @@ def _unpacked(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, size: int) -> by
     """The first bytes of a file that is compressed with Zstandard."""
     from pyarrow import BufferReader, CompressedInputStream
 
-    with open(str(archive.filename), "rb") as file:
-        file.seek(entry.header_offset + 26)  # the lengths of the name and the extra field, which end the header
-        name_and_extra = int.from_bytes(file.read(2), "little") + int.from_bytes(file.read(2), "little")
-        file.seek(name_and_extra, 1)
-        packed = file.read(entry.compress_size)
+    file = archive.fp
+    assert file is not None
+    file.seek(entry.header_offset + 26)  # the lengths of the name and the extra field, which end the header
+    name_and_extra = int.from_bytes(file.read(2), "little") + int.from_bytes(file.read(2), "little")
+    file.seek(name_and_extra, 1)
+    packed = file.read(entry.compress_size)
     with CompressedInputStream(BufferReader(packed), "zstd") as stream:
         content: bytes = stream.read(size)
     return content

@@ -248,16 +248,6 @@ class ScoreConverter:
         return math.nan if value is None or math.isnan(value) else self._transform(value)
 
 
-class NoScores(ScoreConverter):
-    """Ignores all scores."""
-
-    def __init__(self) -> None:
-        super().__init__(step_score="last", transform=as_probability)
-
-    def __call__(self, value: float | Sequence[float | None] | None) -> None:
-        return None
-
-
 class ScoreRange:
     """The range of all scores, for `minmax`. Calling it with a score records the score."""
 

@@ -84,6 +84,7 @@ _SUMMARY = re.compile(
     r"|среднее|平均|평균|sum|summe|gesamt|insgesamt|somme|totaal|totale|suma|soma|итого|всего|合計|总计|合计|합계)\s*:?\s*",
     re.IGNORECASE,
 )
+_MAX_NAME, _MIN_SPACES = 60, 8  # a longer text with more spaces is no name of a column
 _MOST_BELOW = 10  # rows of totals and notes at the end
 _FEWEST_COLUMNS = 3  # of a table whose row with a single cell may be a note
 _TIMES = (datetime.date, datetime.time, datetime.timedelta)
@@ -119,7 +120,9 @@ def table_records(
     if _width(header) > MAX_COLUMNS:
         raise RowError(path, line, f"the table has more than {MAX_COLUMNS:,} columns. Leave some out.")
     names = _names(header)
-    del ahead[: start + 1]
+    if not num_known(header) and any(len(name) > _MAX_NAME and name.count(" ") > _MIN_SPACES for name in names):
+        names, header = [f"column {_letters(number)}" for number in range(len(header))], []  # the table has no names
+    del ahead[: start + bool(header)]
     if ahead and all(_UNIT.fullmatch(_text(cell)) for cell in ahead[0][1]):
         del ahead[0]
     is_european = _has_decimal_commas(names, [cells for _, cells in ahead], has_commas=has_commas)
@@ -177,6 +180,11 @@ def _names(cells: Cells) -> list[str]:
         names.append(f"{name}.{seen[name]}" if name and seen[name] else name)
         seen[name] += 1
     return names
+
+
+def _letters(number: int) -> str:
+    """The name of a column in a spreadsheet: A to Z, then AA."""
+    return (_letters(number // 26 - 1) if number >= 26 else "") + chr(ord("A") + number % 26)
 
 
 def _record(path: Path, row: Numbered, names: list[str], *, is_european: bool) -> dict[str, Any] | RowError:

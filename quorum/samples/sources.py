@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, BinaryIO, cast
 
 from quorum.errors import InputError, RowError
+from quorum.samples.archives import Archives, archive_of, is_archive
 from quorum.samples.parquet import read_arrow, read_parquet
 from quorum.samples.parse import Raw
 from quorum.samples.records import JsonValues, is_delimited, read_delimited, read_eval_log
@@ -23,8 +24,6 @@ MAX_RECORD_BYTES = 128 << 20  # a line of JSON, an object, or a document of YAML
 MAX_YAML_DEPTH = 32
 BUFFER_BYTES = 1 << 18  # holds a line with long reasoning
 
-# A record before parsing. An error stands for one unreadable record; more records may follow it.
-
 # Summaries that Quorum and other tools write next to the samples. Reading a folder skips them.
 _SUMMARY = re.compile(
     r"(results_.*|(.*_)?metrics|avg_result|config|report|metadata|summary|checkpoint|state|dataset_info|dataset_dict)\.json|"
@@ -34,6 +33,8 @@ _HEAD_BYTES = 8192  # of a file, which tell its format
 _DELIMITED, _ARROW = {".csv", ".tsv"}, {".arrow", ".feather"}
 SHEETS = _DELIMITED | {".xlsx"}
 _SUFFIXES = {".jsonl", ".ndjson", ".json", ".yaml", ".yml", ".parquet", ".eval"} | SHEETS | _ARROW
+_HIDDEN = (".", "~$")  # as macOS and Excel leave them
+_UNORDERED = {".parquet", ".eval", ".xlsx", *_ARROW}  # formats that are not read from start to end
 _GZIP, _PARQUET, _BOM = b"\x1f\x8b", b"PAR1", b"\xef\xbb\xbf"
 _UTF_16 = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _NO_RECORD = re.compile(rb"\s*(?:```\s*\w*|#.*|//.*)?\s*", re.DOTALL)  # empty, a comment, or a fence of Markdown
@@ -59,12 +60,14 @@ def data_files(paths: list[Path]) -> list[Path]:
 def _files_of(path: Path) -> list[Path]:
     if path == STDIN:
         return [path]
+    if archive_of(path) is not None:
+        return [path]
     if not path.exists():
         raise InputError(f"{path}: no such file or folder. Check the path.")
     if not path.is_dir():
         return [path]
-    files = sorted(file for file in path.iterdir() if _is_data(file))
-    files = [file for file in files if kind_of(file) not in SHEETS] or files  # next to others, tables are summaries
+    inside = sorted(file for file in path.iterdir() if file.is_file())
+    files = _data_among(inside) or list(filter(is_archive, inside))
     if not files and (path / "dataset_dict.json").is_file():
         splits = sorted(folder for folder in path.iterdir() if folder.is_dir())
         if len(splits) == 1:
@@ -77,9 +80,28 @@ def _files_of(path: Path) -> list[Path]:
     return files
 
 
-def _is_data(file: Path) -> bool:
-    is_hidden = file.name.startswith((".", "~$"))  # as macOS and Excel leave them
-    return kind_of(file) in _SUFFIXES and not is_hidden and not _SUMMARY.fullmatch(file.name) and file.is_file()
+def _data_among(files: list[Path]) -> list[Path]:
+    """The files of a folder that may hold samples. Next to others, CSV files and workbooks are summaries."""
+    files = [file for file in files if kind_of(file) in _SUFFIXES and not file.name.startswith(_HIDDEN)]
+    files = [file for file in files if not _SUMMARY.fullmatch(file.name)]
+    return [file for file in files if kind_of(file) not in SHEETS] or files
+
+
+def unpacked(paths: list[Path], archives: Archives) -> list[Path]:
+    """Replace each archive, or folder in one, by the data files in it and in its subfolders.
+
+    Raises:
+        InputError: an archive is damaged, beyond the limits, or has no data files.
+    """
+    files: list[Path] = []
+    for path in paths:
+        archive = archive_of(path)
+        inside = [path] if archive is None else archives.files_in(path, archive)
+        found = inside if inside == [path] else _data_among(inside) or [f for f in inside if kind_of(f) in _SUFFIXES]
+        if not found:
+            raise InputError(f"{path}: the archive has no data files there ({', '.join(sorted(_SUFFIXES))}).")
+        files += found
+    return files
 
 
 def kind_of(path: Path) -> str:
@@ -87,17 +109,25 @@ def kind_of(path: Path) -> str:
     return Path(path.stem if path.suffix == ".gz" else path.name).suffix.lower()
 
 
-def raw_records(path: Path) -> Iterator[tuple[int, Raw]]:
+def raw_records(path: Path, archives: Archives | None = None) -> Iterator[tuple[int, Raw]]:
     """Yield (line, record) for each record of a file, with one record and a buffer in memory.
 
     Lines count from 1; Parquet and Arrow files have row numbers instead. The suffix decides for YAML, CSV, Arrow and
     `.eval`, and the first bytes for all others, and for CSV without a suffix, as from a pipe.
 
+    Args:
+        archives: have listed the path, if it lies in one. Without them, an archive's files are read one after another.
+
     Raises:
         RowError: the rest of the file cannot be read.
     """
+    if archives is None and archive_of(path) is not None:
+        with Archives() as archives:
+            for file in unpacked([path], archives):
+                yield from raw_records(file, archives)
+        return
     line = 0
-    with _opened(path) as stream:
+    with _opened(path, archives) as stream:
         try:
             for line, record in _records(path, stream):
                 yield line, record
@@ -114,11 +144,11 @@ def _records(path: Path, stream: BinaryIO) -> Iterator[tuple[int, Raw]]:
         fix = f'Fetch the data with: git lfs pull --include "{path.name}"'
         raise RowError(path, 1, f"the file is a pointer of Git LFS, not the data. {fix}")
     if head.startswith(_PARQUET):
-        return read_parquet(path)
+        return read_parquet(path, stream)
     if kind == ".eval":
-        return read_eval_log(path, max_bytes=MAX_RECORD_BYTES)
+        return read_eval_log(path, stream, max_bytes=MAX_RECORD_BYTES)
     if kind in _ARROW:
-        return read_arrow(path)
+        return read_arrow(path, stream)
     if kind in {".yaml", ".yml"}:
         return _yaml(path, stream)
     if head.startswith(ARCHIVE):
@@ -166,11 +196,15 @@ class _Utf8(io.RawIOBase):
 
 
 @contextlib.contextmanager
-def _opened(path: Path) -> Iterator[BinaryIO]:
+def _opened(path: Path, archives: Archives | None) -> Iterator[BinaryIO]:
     with contextlib.ExitStack() as stack:
         try:
-            file = sys.stdin.buffer if path == STDIN else stack.enter_context(path.open("rb", BUFFER_BYTES))
-            assert isinstance(file, io.BufferedReader)
+            if archives is not None and path in archives:
+                is_copied = kind_of(path) in _UNORDERED
+                file = stack.enter_context(archives.opened(path, buffer_bytes=BUFFER_BYTES, is_copied=is_copied))
+            else:
+                file = sys.stdin.buffer if path == STDIN else stack.enter_context(path.open("rb", BUFFER_BYTES))
+            assert isinstance(file, io.BufferedReader | io.BufferedRandom)
             is_gzip = file.peek(2).startswith(_GZIP)
         except OSError as error:
             raise InputError(f"{path}: cannot read the file: {error.strerror}") from error

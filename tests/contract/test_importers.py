@@ -58,13 +58,13 @@ def lines_of(rows: Iterator[Row]) -> list[str]:
 
 
 def test_every_importer_is_specified() -> None:
-    assert SPECIFICATION.keys() == IMPORTERS.keys()
+    assert SPECIFICATION.keys() == set(IMPORTERS)
 
 
 @pytest.mark.parametrize("name", SPECIFICATION)
 def test_detected_from_content(name: str) -> None:
     tool = tool_of(first_record(name), first_file(name))
-    assert tool is None if IMPORTERS[name] in PLAIN else tool is IMPORTERS[name]
+    assert (tool and tool.name) == (None if name in PLAIN else name)
 
 
 @pytest.mark.parametrize("name", SPECIFICATION)

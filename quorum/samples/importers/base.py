@@ -4,15 +4,17 @@ import hashlib
 import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any, Generic, TypeVar
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict
 
+from quorum.answers import Grade, grade
+from quorum.answers.extract import reference_answer
 from quorum.samples.chat import question_text
-from quorum.samples.columns import GRADE_WORDS, renamed
-from quorum.samples.rows import NoScores, ScoreConverter
+from quorum.samples.columns import GRADE_WORDS
+from quorum.samples.rows import ScoreConverter
 from quorum.samples.sources import SHEETS, kind_of
 
 Fields = dict[str, Any]  # of a canonical row, not validated yet
@@ -102,12 +104,16 @@ class Numbering:
         samples: problem id -> samples so far, over all files.
         ids: hash of the text -> id, over all files, for tables with one sample per row.
         texts: id -> hash of its first text, over all files.
+        answers: hash of the text -> its first expected answer, over all files.
+        lists: hash of a list of samples -> index of its first sample, over all files.
     """
 
     problems: dict[str, tuple[int, int]] = field(default_factory=dict)
     samples: dict[str, int] = field(default_factory=dict)
     ids: dict[str, str] = field(default_factory=dict)
     texts: dict[str, int] = field(default_factory=dict)
+    answers: dict[str, str] = field(default_factory=dict)
+    lists: dict[int, int] = field(default_factory=dict)
 
 
 @dataclass(slots=True)
@@ -149,10 +155,21 @@ class Origin:
         is_first = not text or self.numbering.texts.setdefault(given, hash(text)) == hash(text)
         return given if is_first else f"{given}-{text_id(text)}"
 
-    def shared_id(self, row_id: str | None, text: str) -> str:
-        """The id for all rows with the same text: the `row_id` of the first one, or else a hash of the text."""
+    def shared_id(self, row_id: str | None, text: str, expected: str | None) -> str:
+        """The id for all rows with the same text: the `row_id` of the first one, or else a hash of the text.
+
+        The same text with another expected answer is another problem, as with "Find x in the figure".
+        """
         if text:
             name = text_id(text)
+            first = expected and self.numbering.answers.setdefault(name, expected)
+            if (
+                first
+                and first != expected
+                and grade(candidate=reference_answer(expected), expected=reference_answer(first) or first)
+                is not Grade.EQUAL
+            ):
+                name = text_id(f"{text}\n{expected}")
             if name not in self.numbering.ids:
                 self.numbering.ids[name] = name if row_id is None else self.own_id(row_id, text)
             return self.numbering.ids[name]
@@ -166,6 +183,14 @@ class Origin:
         sample = self.numbering.samples.get(problem_id, 0)
         self.numbering.samples[problem_id] = sample + 1
         return sample
+
+    def first_sample(self, problem_id: str, num_samples: int, content: int) -> int:
+        """The index of the first sample of a list. A copy of an earlier list gets its indices, and is dropped later."""
+        key = hash((problem_id, content))
+        if key not in self.numbering.lists:
+            self.numbering.lists[key] = self.next_sample(problem_id)
+            self.numbering.samples[problem_id] += num_samples - 1
+        return self.numbering.lists[key]
 
 
 def text_id(text: str) -> str:
@@ -183,8 +208,6 @@ class Importer(Generic[RecordT]):
         matches: whether an object looks like one of this tool's records. Checks little more than the keys.
         rows: converts a record to canonical rows. Raises ValueError for a bad record.
         files: the names of the tool's files, if its records look like a plain table.
-        columns: for a plain table, the column of each field.
-        has_scores: whether scores are an evaluator's; otherwise they are ignored.
     """
 
     name: str
@@ -192,15 +215,10 @@ class Importer(Generic[RecordT]):
     matches: Callable[[Mapping[str, Any]], bool]
     rows: Callable[[RecordT, Origin], Rows]
     files: re.Pattern[str] = re.compile(r".*")
-    columns: Mapping[str, str] = field(default_factory=dict)
-    has_scores: bool = True
 
     def convert(self, record: Mapping[str, Any], origin: Origin) -> Rows:
         """Validate a record and convert it to rows. Raises ValueError, which includes pydantic's ValidationError."""
-        fields = renamed(record, self.columns) if self.columns else record
-        if not self.has_scores:
-            origin = replace(origin, scores=NoScores())
-        yield from self.rows(self.record.model_validate(fields), origin)
+        yield from self.rows(self.record.model_validate(record), origin)
 
 
 def present(**values: object) -> Fields:

@@ -1,60 +1,95 @@
-"""Plain tables with one sample per row, such as CSV files and DataFrames."""
+"""Plain tables: records of any shape, read by the path of each field. A record may hold one sample or many."""
 
+import math
 import re
 from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator, ConfigDict, model_validator
 
-from quorum.answers import extract_answer
+from quorum.answers import cluster, extract_answer
 from quorum.samples.chat import options_of, solution_text, with_options
-from quorum.samples.columns import column_named
+from quorum.samples.columns import INDEX, NAMES, column_named
 from quorum.samples.importers.base import (
     Answer,
+    Fields,
     Identifier,
-    Importer,
     Origin,
     Question,
     Record,
     Rows,
-    Steps,
     as_grade,
     as_number,
+    number_as_text,
     present,
 )
+from quorum.samples.parse import shown_keys
+from quorum.samples.paths import Sample, Steps, samples_in, scope_of, spelled, value_at
+from quorum.samples.sources import SHEETS, kind_of
 
+ROW_ID = "row_id"  # an `id` that may belong to the row and not to the problem
+PER_SAMPLE = ("predicted_answer", "symbolic_correct", "reward_model_score", "num_generated_tokens", "finish_reason")
 DATA_SETS = ("dataset", "data_source", "dataset_name", "benchmark", "subset", "task", "task_name")  # whose ids restart
+MAX_PART = 100  # characters of an answer in a list
 _MARKED = re.compile(r"\s*(?:####|<answer>|(?:the |my |final )*answer\b|A:)", re.IGNORECASE)
 
 
-def _solution(value: object) -> object:
-    text = solution_text(value)
-    return "" if text is None else text
+def as_text(value: object) -> object:
+    """A number or a truth value as text, and NaN as None. A list holds spellings of one answer, or its parts."""
+    if isinstance(value, list) and value and all(isinstance(part, str | int | float) for part in value):
+        texts = [str(as_text(part)) for part in value]
+        if len(set(texts)) == 1 or (max(map(len, texts)) <= MAX_PART and not any(cluster(texts[:MAX_PART]))):
+            return texts[0]
+        return ", ".join(texts) if isinstance(value[0], str) else f"[{', '.join(texts)}]"
+    if isinstance(value, float) and math.isnan(value):
+        return None
+    return str(value) if isinstance(value, bool) else number_as_text(value)
+
+
+def as_solution(value: object) -> object:
+    """The text of a solution, which may be a message or a list of steps. Null, as for a failed request, is empty."""
+    value = solution_text(value)
+    if isinstance(value, dict):
+        return value
+    if isinstance(value, list):
+        return "\n".join(str(text) for text in map(solution_text, value) if isinstance(text, str | int | float))
+    return as_text(value) or ""
 
 
 def _without_marker(value: object) -> object:
     """The answer in a text such as `#### 42` or `<answer>42</answer>`."""
-    is_marked = isinstance(value, str) and _MARKED.match(value)
-    return (extract_answer(value, last_number=False) or value) if is_marked and isinstance(value, str) else value
+    value = as_text(value)
+    return (
+        (extract_answer(value, last_number=False) or value)
+        if isinstance(value, str) and _MARKED.match(value)
+        else value
+    )
+
+
+def _count(value: object) -> object:
+    """A count without the NaN and -1 that stand for an unknown one."""
+    return None if isinstance(value, int | float) and not value >= 0 else value
 
 
 class TableRecord(Record):
-    """A record with our names for its columns. Types are not strict, since all cells of a CSV file are text."""
+    """A sample with our names for its fields. Types are not strict, since all cells of a CSV file are text."""
 
     model_config = ConfigDict(strict=False)
 
     id: Identifier = None
-    row_id: Identifier = None  # a row's own id, or its problem's
+    row_id: Identifier = None
     sample: int | None = None
-    problem: Question = ""
-    expected_answer: Answer = None
-    generation: Annotated[str, BeforeValidator(_solution)] = ""
+    problem: Annotated[Question, BeforeValidator(number_as_text)] = ""
+    expected_answer: Annotated[Answer, BeforeValidator(as_text)] = None
+    generation: Annotated[str, BeforeValidator(as_solution)] = ""
     predicted_answer: Annotated[Answer, BeforeValidator(_without_marker)] = None
     symbolic_correct: Annotated[bool | None, BeforeValidator(as_grade)] = None
-    reward_model_score: Annotated[float | Steps | None, BeforeValidator(as_number)] = None
-    num_generated_tokens: int | None = None
+    reward_model_score: Annotated[float | list[float | None] | None, BeforeValidator(as_number)] = None
+    num_generated_tokens: Annotated[int | None, BeforeValidator(_count)] = None
     finish_reason: str | None = None
-    model: str | None = None
+    model: Annotated[str | None, BeforeValidator(as_text)] = None
     seed: int | None = None
     temperature: Annotated[float | None, BeforeValidator(as_number)] = None
 
@@ -68,39 +103,133 @@ class TableRecord(Record):
         return {**fields, **with_options(question, found[0], fields.get("expected_answer"))}
 
 
-def _data_set(extra: Mapping[str, Any]) -> str:
-    """The name of a row's data set, each of which may number its problems from 0; empty if it has none."""
-    return str(extra.get(column_named(DATA_SETS, extra) or "", ""))
+@dataclass(frozen=True)
+class Layout:
+    """Where the records of a plain table have the fields of a row.
 
-
-def rows(record: TableRecord, origin: Origin) -> Rows:
-    """Yield one row. Rows with the same id, or else with the same problem, are samples of one problem.
-
-    Samples without a number are numbered in reading order. Other columns are kept if they hold a text or a number.
+    Attributes:
+        columns: field -> path. The solutions, or else the predicted answers, decide which samples a record has.
+        numbers: name -> path of further numbers about a sample, such as a second score.
+        has_bare_numbers: whether a solution may be a number, as it always may in a spreadsheet.
     """
-    extra = record.model_extra or {}
-    problem_id = (
-        origin.own_id(record.id, record.problem or _data_set(extra))
-        if record.id
-        else origin.shared_id(record.row_id, record.problem)
-    )
-    own = ("generation", "predicted_answer")
-    yield {
-        **{name: value for name, value in extra.items() if isinstance(value, str | int | float)},
-        **record.model_dump(exclude_none=True, exclude={"row_id", *own}),
-        **{name: getattr(record, name) for name in own if name in record.model_fields_set},
-        **present(
-            id=problem_id,
-            sample=origin.next_sample(problem_id) if record.sample is None else record.sample,
-            expected_answer=record.expected_answer,
-            reward_model_score=origin.scores(record.reward_model_score),
-        ),
-    }
+
+    columns: Mapping[str, Steps]
+    numbers: Mapping[str, Steps] = field(default_factory=dict)
+    has_bare_numbers: bool = False
+
+    @cached_property
+    def scope(self) -> Steps:
+        return scope_of(self.columns.get("generation") or self.columns["predicted_answer"])
+
+    @property
+    def name(self) -> str:
+        return "lists" if self.scope else "table"
+
+    @cached_property
+    def names(self) -> dict[str, str]:
+        """Field -> its path as users write it."""
+        return {name: spelled(path) for name, path in self.columns.items()}
+
+    def convert(self, record: Mapping[str, Any], origin: Origin) -> Rows:
+        """Yield a row for each sample. Raises ValueError, which includes pydantic's ValidationError.
+
+        Samples with the same id, or else with the same text, belong to one problem. They are numbered in reading order.
+        """
+        problems: dict[object, list[TableRecord]] = {}
+        for sample in samples_in(record, self.scope):
+            fields = self._fields(sample)
+            if type(fields.get("generation")) is int and not (self.has_bare_numbers or kind_of(origin.path) in SHEETS):
+                name = spelled(self.columns["generation"] if isinstance(sample.node, dict) else self.scope)
+                raise ValueError(f"`{shown_keys([name])}` must be text; got {fields['generation']}")
+            found = TableRecord.model_validate(fields)
+            problems.setdefault((found.id, found.row_id, found.problem, found.expected_answer), []).append(found)
+        for number, samples in enumerate(problems.values()):
+            problem_id = self._problem_id(samples, origin, f"-{number}" if number else "")
+            first = None
+            if len(samples) > 1:
+                content = [*record.values(), *(value for found in samples for _, value in found)]
+                content = [value for value in content if isinstance(value, str | int | float)]
+                first = origin.first_sample(problem_id, len(samples), hash(tuple(content)))
+            for index, found in enumerate(samples):
+                own = found.sample if found.sample is not None or first is None else first + index
+                yield _row(found, problem_id, origin.next_sample(problem_id) if own is None else own, origin)
+
+    def _problem_id(self, samples: list[TableRecord], origin: Origin, suffix: str) -> str:
+        first = samples[0]
+        if first.id:
+            extra = first.model_extra or {}
+            return origin.own_id(first.id, first.problem or str(extra.get(column_named(DATA_SETS, extra) or "", "")))
+        if not self.columns.keys() & {"id", ROW_ID, "problem"}:
+            return origin.problem_id(None, "") + suffix
+        if len(samples) > 1 and (first.row_id or first.problem):
+            return origin.problem_id(first.row_id, first.problem)
+        return origin.shared_id(first.row_id, first.problem, first.expected_answer)
+
+    def _fields(self, sample: Sample) -> Fields:
+        """The values of a sample under our names, and what else its own object holds."""
+        own = sample.node.items() if isinstance(sample.node, dict) else ()
+        fields = {name: value for name, value in own if name not in self._used and not INDEX.fullmatch(str(name))}
+        for name, path in self.numbers.items():
+            value, is_own = value_at(sample, path)
+            if is_own and value is not None:
+                fields[name] = _number(value)
+        for name, path in self.columns.items():
+            value, is_own = value_at(sample, path)
+            if name in PER_SAMPLE and not is_own and value is not None:
+                raise ValueError(
+                    f"`{shown_keys([spelled(path)])}` has {len(value) if isinstance(value, list) else 1} values for "
+                    f"{sample.branches[-1].size} samples; it needs one value per sample"
+                )
+            if name == "generation" and value is None and isinstance(sample.node, str | int | float):  # among objects
+                value = sample.node
+            if value is not None or (name in ("generation", "predicted_answer") and self._has(sample, path)):
+                fields[name] = value
+        is_textless = isinstance(solution_text(fields.get("generation")), dict) or not fields.keys() & _OWN[1:]
+        if self.scope and is_textless and isinstance(sample.node, dict):
+            raise ValueError(f"sample {sample.branches[-1].place} has no text; it has only {shown_keys(sample.node)}")
+        if self.scope and (found := options_of(self._around_problem(sample))):
+            fields["options"] = found[0]
+        return fields
+
+    def _around_problem(self, sample: Sample) -> Mapping[str, Any]:
+        node = value_at(sample, self.columns.get("problem", ())[:-1])[0]
+        return node if isinstance(node, dict) else {}
+
+    def _has(self, sample: Sample, path: Steps) -> bool:
+        """Whether a null is written in the record, and not just missing."""
+        inside = path[len(self.scope) :] if path[: len(self.scope)] == self.scope else ()
+        return not inside or not isinstance(sample.node, dict) or inside[0] in sample.node
+
+    @cached_property
+    def _used(self) -> frozenset[object]:
+        """The keys of a sample's object that are not kept as they are."""
+        size = len(self.scope)
+        paths = (path for name, path in self.columns.items() if name != "num_generated_tokens")
+        own = (path[size] for path in paths if path[:size] == self.scope and len(path) == size + 1)
+        return frozenset((*own, *NAMES, ROW_ID, "seed", "temperature"))
 
 
-TABLE = Importer(
-    "table",
-    TableRecord,
-    matches=lambda record: True,
-    rows=rows,
-)
+def _number(value: Any) -> Any:
+    """The number in a cell of a CSV file. Other values stay the same."""
+    if isinstance(value, list):
+        return tuple(value)  # of steps, and kept, unlike other lists
+    try:
+        return (int(value) if value.isdecimal() else float(str(as_number(value)))) if isinstance(value, str) else value
+    except ValueError:
+        return value
+
+
+def _row(record: TableRecord, problem_id: str, sample: int, origin: Origin) -> Fields:
+    """Other columns are kept if they hold a text, a number or the scores of steps."""
+    fields = {name: value for name, value in (record.model_extra or {}).items() if _is_kept(value)}
+    fields |= {name: value for name, value in vars(record).items() if value is not None and name not in _OWN}
+    fields |= {name: getattr(record, name) for name in _OWN[1:] if name in record.model_fields_set}
+    fields.pop("reward_model_score", None)
+    return fields | present(id=problem_id, sample=sample, reward_model_score=origin.scores(record.reward_model_score))
+
+
+_OWN = (ROW_ID, "generation", "predicted_answer")  # for the last two, null differs from absent
+
+
+def _is_kept(value: object) -> bool:
+    return isinstance(value, str | int | float | tuple)

@@ -2,6 +2,7 @@
 
 import json
 import zipfile
+from io import BytesIO
 from pathlib import Path
 from typing import Any
 
@@ -66,7 +67,7 @@ def test_other_archives_are_refused(tmp_path: Path) -> None:
 
 def test_a_huge_sample_is_never_unpacked(tmp_path: Path) -> None:
     path = write_log(tmp_path / "a.eval", " " * 10**7, sample())
-    (_, error), (_, good) = read_eval_log(path, max_bytes=10**6)
+    (_, error), (_, good) = read_eval_log(path, BytesIO(path.read_bytes()), max_bytes=10**6)
     assert "samples/0_epoch_1.json is longer than 1,000,000 bytes" in str(error)
     assert isinstance(good, bytes)
 
@@ -80,7 +81,7 @@ def test_a_sample_that_hides_its_size_is_refused(source: str, tmp_path: Path) ->
     content[place + 24 : place + 28] = (100).to_bytes(4, "little")
     (tmp_path / "bomb.eval").write_bytes(content)
     with pytest.raises(RowError, match=r"the log is cut off or damaged"):
-        list(read_eval_log(tmp_path / "bomb.eval", max_bytes=10**9))
+        list(read_eval_log(tmp_path / "bomb.eval", BytesIO((tmp_path / "bomb.eval").read_bytes()), max_bytes=10**9))
 
 
 def test_overlapping_files_are_refused(tmp_path: Path) -> None:
@@ -95,7 +96,7 @@ def test_overlapping_files_are_refused(tmp_path: Path) -> None:
             archive.filelist.append(copy)
         archive.writestr("last", "")
     with pytest.raises(RowError, match="overlap"):
-        list(read_eval_log(path, max_bytes=10**9))
+        list(read_eval_log(path, BytesIO(path.read_bytes()), max_bytes=10**9))
 
 
 def test_bad_samples_can_be_skipped(tmp_path: Path) -> None:

@@ -193,7 +193,7 @@ def test_a_column_per_model(tmp_path: Path) -> None:
     rows = side_by_side(lambda answers: {name: solution(answer) for name, answer in zip("abcd", answers, strict=True)})
     del rows[0]["d"]
     path = write(tmp_path / "models.jsonl", rows)
-    with pytest.raises(InputError, match="If several do, join their names: --field generation=a,b"):
+    with pytest.raises(InputError, match="add --field generation=a,b,c,d"):
         grade_samples(path)
     samples = grade_samples(path, fields={"generation": "a,b,c,d"})
     assert shares(samples) == [pytest.approx(2 / 3), 0.75, 0.75]
@@ -212,7 +212,9 @@ def test_short_marked_predictions(marked: str, column: str, tmp_path: Path) -> N
 def test_several_tables_are_named(tmp_path: Path) -> None:
     other = table(lambda question, expected, _: plain(question, expected, expected))
     path = write(tmp_path / "runs.json", {"accuracy": {"direct": 0.75}, "details": {"direct": ROWS, "steps": other}})
-    with pytest.raises(InputError, match=r"2 tables: details\.direct, details\.steps\. Choose one with --records"):
+    with pytest.raises(
+        InputError, match=r"2 tables: details\.direct, details\.steps\.(?s:.*)add --records details\.direct"
+    ):
         grade_samples(path)
     assert shares(grade_samples(path, records="details.direct")) == [0.75] * 3
     assert shares(grade_samples(path, records="details")) == [0.875] * 3
@@ -279,7 +281,7 @@ QUESTIONS = {"question": lambda question, *_: question, "response": lambda _, __
     [
         (
             {"truth_value": lambda _, expected, __: expected, "step": 20},
-            "If `truth_value` does, add --field expected_answer=",
+            "add --field expected_answer=truth_value",
         ),
         ({"verdict": lambda _, expected, answer: int(answer == expected)}, "add --field symbolic_correct=verdict"),
         ({"score": lambda _, expected, answer: 2 * (answer == expected) - 1}, "add --field symbolic_correct=score"),

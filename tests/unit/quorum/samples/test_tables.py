@@ -152,7 +152,7 @@ def test_reads_csv_from_a_pipe(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_an_unknown_name_is_given_with_field(tmp_path: Path) -> None:
     names = {"question": "q", "answer": "a", "response": "model says"}
     FRAME.rename(columns=names).to_csv(tmp_path / "samples.csv", index=False)
-    with pytest.raises(InputError, match="If `model says` does, add --field 'generation=model says'"):
+    with pytest.raises(InputError, match="add --field 'generation=model says' --field problem=q"):
         list(read_rows([tmp_path]))
     fields = {"problem": "q", "expected_answer": "a", "generation": "model says"}
     assert content(list(read_rows([tmp_path], options=ReadOptions(fields=fields)))) == EXPECTED
@@ -219,14 +219,13 @@ def test_an_expected_answer_may_be_a_whole_solution(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("row", "message"),
     [
-        ({"problem": "p", "solution": "s"}, r"--field generation=solution or --field expected_answer=solution\."),
+        ({"problem": "p", "solution": "s"}, "`quorum sample`(?s:.*)add --field generation=solution"),
         (
             {"question": "q", "response": "r", "label": 1},
-            "--field symbolic_correct=label or --field expected_answer=label",
+            "add --field symbolic_correct=label(?s:.*)add --field expected_answer=label",
         ),
-        ({"question": "q", "samples": "['a', 'b']"}, r"`samples` holds lists .* df\.to_json"),
         ({"question": "q", "answer": "#### 5"}, "let a model solve the problems with `quorum sample`"),
-        ({"response": "r", "text": "q"}, "If `text` does, add --field problem=text"),
+        ({"response": "r", "text": "q"}, "add --field problem=text"),
     ],
     ids=str,
 )
@@ -240,7 +239,7 @@ def test_an_unclear_column_stops_with_the_option_to_add(row: dict[str, Any], mes
 def test_yes_and_no_may_be_grades(tmp_path: Path) -> None:
     row = {"problem": "p", "response": "r"}
     (tmp_path / "a.jsonl").write_text("".join(json.dumps({**row, "correct": each}) + "\n" for each in ("yes", "no")))
-    with pytest.raises(InputError, match=r"only yes and no, .* Add --field symbolic_correct=correct or"):
+    with pytest.raises(InputError, match=r"only yes and no, (?s:.*)add --field symbolic_correct=correct"):
         list(read_rows([tmp_path]))
     options = ReadOptions(fields={"problem": "problem", "generation": "response", "symbolic_correct": "correct"})
     assert [row.symbolic_correct for row in read_rows([tmp_path], options=options)] == [True, False]
@@ -249,7 +248,7 @@ def test_yes_and_no_may_be_grades(tmp_path: Path) -> None:
 def test_scores_of_0_and_1_may_be_grades(tmp_path: Path) -> None:
     """Reranking by grades would be right on every problem that has a correct sample."""
     FRAME.assign(score=[0, 1] * 3).to_csv(tmp_path / "samples.csv", index=False)
-    with pytest.raises(InputError, match="symbolic_correct=score or --field reward_model_score=score"):
+    with pytest.raises(InputError, match=r"symbolic_correct=score(?s:.*)--field reward_model_score=score"):
         list(read_rows([tmp_path]))
     for field in ("symbolic_correct", "reward_model_score"):
         rows = read_rows([tmp_path], options=ReadOptions(fields={field: "score"}))

@@ -173,7 +173,7 @@ class TestLists:
             rows_of(tmp_path, {"question": "q", "samples": ["a", {"words": "b"}]})
 
     def test_a_sample_of_wrong_type(self, tmp_path: Path) -> None:
-        with pytest.raises(RowError, match=r"records.jsonl:1: `samples\[1\]` must be text; got 7"):
+        with pytest.raises(RowError, match=r"records.jsonl:1: `samples` must be text; got 7"):
             rows_of(tmp_path, {"question": "q", "samples": ["a", 7]})
 
     def test_empty_list_gives_no_rows(self, tmp_path: Path) -> None:
@@ -248,5 +248,11 @@ def test_reference_solutions_are_reduced_to_their_answers(tmp_path: Path) -> Non
 
 
 def test_answers_must_be_text_or_numbers(tmp_path: Path) -> None:
-    with pytest.raises(RowError, match=r"got \[1, 2\]"):
-        rows_of(tmp_path, {"question": "q", "gold": [1, 2], "samples": ["x"]})
+    with pytest.raises(RowError, match=r"`gold` must be text; got {"):
+        rows_of(tmp_path, *({"question": "q", "gold": gold, "samples": ["x"]} for gold in ("1", "2", {"x": 3})))
+
+
+def test_an_answer_may_be_a_list_of_parts_or_of_spellings(tmp_path: Path) -> None:
+    lists = ([1, 2], ["A", "C"], ["1/2", "0.5"])
+    rows = rows_of(tmp_path, *({"question": str(gold), "gold": gold, "response": "x"} for gold in lists))
+    assert [row.expected_answer for row in rows] == ["[1, 2]", "A, C", "1/2"]

@@ -1,0 +1,346 @@
+"""Infer the fields of a plain table from its content, where names do not tell.
+
+The reference is the column that the solutions' answers equal more often than those of other problems do. Content alone
+cannot tell a reference from the model's own answer or from a vote, so words in the names count too, and only the file's
+own grades confirm a reading.
+"""
+
+import math
+import re
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+from quorum.answers import as_asked, cluster, extract_answer
+from quorum.answers.extract import reference_answer
+from quorum.samples.columns import NAMES
+from quorum.samples.importers.base import as_grade
+from quorum.samples.importers.table import ROW_ID
+from quorum.samples.known_names import MAX_VARYING, MODEL, WORKED, Found, named_columns
+from quorum.samples.paths import KEY, scope_of
+from quorum.samples.view import Column, Head, share
+
+NUM_GRADED = 120  # samples whose answers are compared
+RUN = 8
+TAIL_CHARS = 2_000  # of a solution, in which its answer is looked for
+MAX_CHARS = 200  # of an answer
+MAX_SOLUTIONS, MAX_REFERENCES = 12, 40  # columns that are tried
+MAX_CHANCE = 0.01  # that as many answers, or as many grades, agree by luck
+MIN_AGREEMENT = 0.85  # with the file's grades; graders differ on a few samples
+MIN_KAPPA = 0.6
+COPY = 0.97  # share of equal answers from which a column may be the model's own answer
+MIN_PROBLEMS = 8  # from which that is suspicious
+
+_GOLD = re.compile(
+    r"gold|(?<![a-z])(?:gts?|refs?)(?![a-z])|ground|truth|referen|target|expect|standard|oracle|标准|参考"
+)
+_MAYBE_GOLD = re.compile(r"true|correct(?!ion|ed)|actual|real|right|label|正确")  # unless the name is also a model's
+GRADE = re.compile(
+    r"correct|grad|pass|(?<![a-z])(?:acc|em|ok|tf)(?![a-z])|accura|label|verdict|judg|match|right|succe|solved|score|reward|result|equ|hit|verif|eval|check|正确"
+)
+_OTHER_FLAG = re.compile(
+    r"format|maj|vot|consis|agree|any|pass(?:@|_at|_k)|best|length|trunc|incorrect|wrong|extract(?:ed|ion)|pars|box|has_"
+)
+_QUESTION = re.compile(r"question|problem|prompt|query|input|user|task|example|instruct|statement|^q$|问题|题目")
+_ID = re.compile(r"(?<![a-z])(?:u?u?id|qid|pid|idx|index|key|no|i|num|number|name)$|problem|question|task")
+_FACT = re.compile(
+    r"(?<![a-z])(?:id|idx|index|seed|step|epoch|time|seconds|tokens?|len|length|count|level|difficulty|temp|temperature|path"
+    r"|url|reason|error|cost|rank|name|type|year|score)$|^(?:num|n|max|total)_"
+)
+_JUDGE = re.compile(r"judg|critique|feedback|verif|eval|grad|review|system")
+_ANSWER = re.compile(r"ans|sol|result|final|答案")
+_NO_QUESTION = re.compile("|".join(pattern.pattern for pattern in (MODEL, _GOLD, _ANSWER, _JUDGE)))
+_TRUE = ("true", "yes", "1", "1.0")
+_OWN = ("generation", "predicted_answer")
+
+Pair = tuple[int | None, int | None]  # the numbers of an answer's cluster and its reference's
+
+
+@dataclass(frozen=True)
+class Reading:
+    """One way to read a table.
+
+    Attributes:
+        columns: by field; only those that decide what is correct, and which samples belong together.
+        points: for the evidence. They only order readings.
+        hits: whether each of some samples is correct.
+        agreement: the share of these on which the file's own grades say the same, if that is no luck; otherwise None.
+    """
+
+    columns: Found
+    points: float
+    hits: tuple[bool, ...] = ()
+    agreement: float | None = None
+
+    @property
+    def is_confirmed(self) -> bool:
+        return self.agreement is not None
+
+    def grades_like(self, other: "Reading") -> bool:
+        """Whether both call nearly the same samples correct, or the same grades confirm both."""
+        is_even = len(self.hits) == len(other.hits)
+        flags = [reading.columns.get("symbolic_correct") for reading in (self, other) if reading.is_confirmed]
+        if len(flags) == 2 and flags[0] is flags[1]:
+            return True
+        return is_even and share(a == b for a, b in zip(self.hits, other.hits, strict=True)) >= COPY
+
+
+def readings(head: Head, given: Mapping[str, str]) -> list[Reading]:
+    """The plausible readings that keep what the user said, the best first. Some may have no expected answers."""
+    named = named_columns(head, given)
+    own = named.get("generation") or named.get("predicted_answer")
+    taken = [named[field].path for field in given if field in named]
+    if own and given.keys() & {"generation", "predicted_answer"}:
+        columns = [own]
+    else:
+        columns = [c for c in head.columns() if c.path not in taken and _can_be_solutions(c)]
+        columns = sorted(columns, key=lambda c: -_points_by_name(c) - c.prose)[:MAX_SOLUTIONS]
+    found = [reading for column in columns for reading in _Solutions(head, column, given, named).readings()]
+    return sorted(found, key=lambda reading: -reading.points)
+
+
+def spread(size: int) -> list[int]:
+    """The indices of the samples that are graded: runs of neighbours from all over the table, to see votes too."""
+    step = size // NUM_GRADED + 1
+    return [index for index in range(size) if index // RUN % step == 0]
+
+
+def _can_be_solutions(column: Column) -> bool:
+    if column.path[-1] in ("user", KEY) or column.has_grades or column.is_named(_FACT) or not column.num_distinct:
+        return False
+    if column.names[0] in ("choices", "options", *NAMES["model"], *NAMES["sample"]) or is_gold(column):
+        return False
+    return not _asks(column) if column.prose >= 0.5 else column.is_named(MODEL) or column.is_named(_ANSWER)
+
+
+def is_gold(column: Column) -> bool:
+    """Whether the name says that a column comes from the data set."""
+    return column.is_named(_GOLD) or (column.is_named(_MAYBE_GOLD) and not column.is_named(MODEL))
+
+
+def _asks(column: Column) -> bool:
+    """Whether a column holds questions."""
+    is_named = column.path[-1] == "user" or (column.is_named(_QUESTION) and not column.is_named(MODEL))
+    is_named = is_named and column.path[-1] != "assistant" and not column.is_named(_ANSWER)
+    return is_named or share(bool(re.search(r"[?？]\W{0,3}$", text[-9:])) for text in column.texts if text) > 0.5
+
+
+def _points_by_name(column: Column) -> float:
+    """How much the path says that a column holds a model's solutions."""
+    is_models = any(MODEL.search(str(step).lower()) for step in column.path if isinstance(step, str))
+    return 0.7 * (is_models or column.is_named(MODEL)) - 0.7 * is_gold(column) - column.is_named(_JUDGE)
+
+
+class _Solutions:
+    """The evidence for one column as the model's solutions or answers."""
+
+    def __init__(self, head: Head, column: Column, given: Mapping[str, str], named: Found) -> None:
+        self.column, self.given = head.column(column.path), given
+        known = [field for field in _OWN if field in named and named[field].path == column.path]
+        self.is_known = bool(known)
+        is_text = column.prose > 0 or column.names[0] in WORKED
+        self.field = known[0] if known else "generation" if is_text else "predicted_answer"
+        named = named if known else named_columns(head, {**given, self.field: column.name})
+        self.named = {field: head.column(found.path, scope_of(column.path)) for field, found in named.items()}
+        size = len(column.path)
+        self.others = [c for c in head.columns(scope_of(column.path)) if c.path[:size] != column.path and c.filled]
+        self.rows = spread(len(column.values))
+
+    def readings(self) -> Iterator[Reading]:
+        """A reading for each column that may be the reference, for each that may hold grades, and one with neither."""
+        for reference in self._references():
+            problem = self._problem(reference)
+            is_fixed = not problem or reference.varies_within(problem) <= MAX_VARYING or "expected_answer" in self.given
+            if is_fixed and (reading := self._with_reference(reference, problem)):
+                yield reading
+        problem = self._problem(None)
+        is_meant = self.is_known or self.column.is_named(MODEL) or self.column.names[0] in WORKED
+        if not (is_meant or self.column.is_long or (self.column.prose and self._differs(problem))):
+            return
+        columns, points = self._columns(problem), self._points(problem)
+        for flag in self.flags if "expected_answer" not in self.given else ():
+            is_about = flag.path[:-1] == self.column.path[:-1] != () or _share_words(flag, self.column)
+            bonus = 0.3 * is_about + 0.2 * (flag is self.named.get("symbolic_correct")) + 0.2 * (flag.num_distinct > 1)
+            yield Reading(columns | {"symbolic_correct": flag}, points + 0.5 + bonus, self._grades(flag))
+        yield Reading(columns, points)
+
+    def _columns(self, problem: Column | None) -> Found:
+        if problem is None:
+            return {self.field: self.column}
+        is_id = problem in (self.named.get("id"), self.named.get(ROW_ID)) or (
+            problem.prose < 0.5 and problem.is_named(_ID)
+        )
+        return {
+            self.field: self.column,
+            "id" if is_id and problem is not self.named.get("problem") else "problem": problem,
+        }
+
+    def _differs(self, problem: Column | None) -> bool:
+        return bool(problem or scope_of(self.column.path)) and self.column.varies_within(problem) > MAX_VARYING
+
+    @cached_property
+    def marked(self) -> float:
+        """The share of texts that mark an answer."""
+        texts = (self.column.texts[i][-TAIL_CHARS:] for i in self.rows[:20])
+        return share(extract_answer(text, last_number=False) is not None for text in texts)
+
+    def _points(self, problem: Column | None) -> float:
+        points = self.column.prose * (1 + self.marked / 2) + 1.5 * self._differs(problem)
+        if self.field == "generation" and "predicted_answer" in self.named:
+            points += 2 * share(
+                _hits(self._labels(self._answers(self.column), self.named["predicted_answer"], problem))
+            )
+        return points + _points_by_name(self.column) + self.is_known
+
+    def _problem(self, reference: Column | None) -> Column | None:
+        """The column of the questions, or else of ids that samples share."""
+        known = [self.named[field] for field in ("problem", "id", ROW_ID) if field in self.named]
+        if "problem" in self.named and (known[0].num_distinct > 1 or "problem" in self.given):
+            return known[0]
+        free = [c for c in self.others if c is not reference and c.is_scalar and len(c.filled) > 0.9 * len(c.values)]
+        free = [c for c in free if c.num_distinct > 1 or len(c.values) == 1 or _asks(c)]
+        if reference is not None:
+            free = [c for c in free if reference.varies_within(None) or not c.varies_within(None)]
+        texts = [c for c in free if (c.prose >= 0.5 or c.names == ("text",)) and not c.is_named(_FACT)]
+        texts = [c for c in texts if _asks(c)] or [c for c in texts if not c.is_named(_NO_QUESTION)]
+        texts.sort(
+            key=lambda column: (
+                column.num_distinct == 1 or (reference is not None and reference.varies_within(column) > MAX_VARYING),
+                not column.is_named(_QUESTION),
+                column.num_distinct,
+            )
+        )
+        ids = [c for c in free if c.is_named(_ID) and not c.is_named(MODEL) and c.num_distinct < len(c.filled)]
+        ids = sorted((c for c in ids if reference and not reference.varies_within(c)), key=lambda c: -c.num_distinct)
+        return next(iter([*(c for c in texts if _asks(c) or not known), *known, *ids]), None)
+
+    def _references(self) -> list[Column]:
+        if "expected_answer" in self.given:
+            return [self.named["expected_answer"]]
+        taken = [self.named[field] for field in self.given]
+        columns = [c for c in self.others if c not in taken and c.path[-1] != KEY and _can_be_reference(c)]
+        columns.sort(key=lambda column: (not is_gold(column), not column.is_named(_ANSWER)))
+        return columns[:MAX_REFERENCES]
+
+    @cached_property
+    def flags(self) -> list[Column]:
+        """The columns that may say whether a sample is correct."""
+        if "symbolic_correct" in self.given:
+            return [self.named["symbolic_correct"]]
+        flags = [c for c in self.others if GRADE.search(c.name.lower()) and not c.is_named(_OTHER_FLAG)]
+        return [c for c in flags if c.is_per_sample and (c.has_grades or c.has_yes_or_no)]
+
+    def _grades(self, flag: Column) -> tuple[bool, ...]:
+        return tuple(as_grade(flag.texts[i]) is True or flag.texts[i].lower() in _TRUE for i in self.rows)
+
+    def _answers(self, column: Column) -> list[str | None]:
+        """The model's answers in a column."""
+        texts = (column.texts[i] for i in self.rows)
+        return [extract_answer(text[-TAIL_CHARS:]) if column.prose else text or None for text in texts]
+
+    @cached_property
+    def answers(self) -> list[str | None]:
+        return self._answers(self.named.get("predicted_answer", self.column))
+
+    def _labels(self, answers: Sequence[str | None], reference: Column, problem: Column | None) -> list[Pair]:
+        """A number for each answer and each reference, which is the same for equal ones."""
+        wanted = [reference_answer(reference.texts[i][-TAIL_CHARS:]) or None for i in self.rows]
+        questions = [problem.texts[i] if problem else "" for i in self.rows]
+        triples = (*zip(answers, questions, wanted, strict=True), *zip(wanted, questions, wanted, strict=True))
+        read = (
+            text and as_asked(text[:MAX_CHARS], question, expected=expected) for text, question, expected in triples
+        )
+        labels = cluster(list(read))
+        return list(zip(labels[: len(answers)], labels[len(answers) :], strict=True))
+
+    def _with_reference(self, reference: Column, problem: Column | None) -> Reading | None:
+        """The reading with this reference; None if neither its content nor its name speaks for it."""
+        pairs = self._labels(self.answers, reference, problem)
+        hits, counts = _hits(pairs), Counter(wanted for _, wanted in pairs)
+        chance = share(counts[answer] / len(pairs) if answer is not None else 0 for answer, _ in pairs)
+        is_related = share(hits) > chance + 0.03 and _luck(sum(hits), len(hits), chance) < MAX_CHANCE
+        is_known = reference is self.named.get("expected_answer")
+        has_name = is_gold(reference) or "expected_answer" in self.given
+        is_hint = len(counts) < MIN_PROBLEMS and any(hits) and not reference.has_grades  # too few problems for more
+        is_copy = len(counts) >= MIN_PROBLEMS and self._follows_the_model(pairs, problem)
+        is_meant = (is_known or has_name) and (
+            self.is_known or self.column.is_long or self.marked > 0.5 or self._differs(problem)
+        )
+        if not (is_related or is_hint or is_meant) or (is_copy and not (has_name or is_known)):
+            return None
+        points = self._points(problem) + is_related * min(2, 1 + 4 * (share(hits) - chance)) + is_hint * share(hits)
+        points += has_name + 0.5 * is_known + 0.3 * reference.is_named(_ANSWER) - 0.6 * reference.prose
+        points -= 1.5 * (is_copy and not has_name)
+        columns = self._columns(problem) | {"expected_answer": reference}
+        if (
+            (flag := self.named.get("symbolic_correct"))
+            and flag.is_per_sample
+            and share(self._grades(flag)) > 4 * share(hits) + 0.1
+        ):
+            points -= 3  # the file's grades accept far more samples than this column does
+        confirmed = [
+            Reading(
+                columns | own | {"symbolic_correct": flag}, points + 2 * agreement - 0.06 * len(own), found, agreement
+            )
+            for own, found in (self._gradings(hits, reference, problem) if is_related else ())
+            for flag in self.flags
+            if (agreement := _confirmed(found, self._grades(flag)))
+        ]
+        return max(confirmed, key=lambda reading: reading.points, default=Reading(columns, points, hits))
+
+    def _gradings(
+        self, hits: tuple[bool, ...], reference: Column, problem: Column | None
+    ) -> Iterator[tuple[Found, tuple[bool, ...]]]:
+        """The hits of our extraction, then those of each column that may hold answers, such as results of programs."""
+        yield {}, hits
+        is_models = self.field == "generation" and share(hits) < COPY  # and not the data set's solution
+        for column in self.others if self.flags and is_models and "predicted_answer" not in self.named else ():
+            is_short = column.is_scalar and column.prose < 0.5 and not column.has_grades and not column.is_named(_FACT)
+            if column.is_named(MODEL) and column.is_per_sample and is_short and column is not reference:
+                yield {"predicted_answer": column}, _hits(self._labels(self._answers(column), reference, problem))
+
+    def _follows_the_model(self, pairs: Sequence[Pair], problem: Column | None) -> bool:
+        """Whether a column nearly always has the most frequent answer of a problem, as a vote or a copy does."""
+        votes: dict[tuple[object, int], Counter[int]] = {}
+        for i, (answer, wanted) in zip(self.rows, pairs, strict=True):
+            if answer is not None and wanted is not None:
+                votes.setdefault((problem.texts[i] if problem else i, wanted), Counter())[answer] += 1
+        return share(found[wanted] == max(found.values()) for (_, wanted), found in votes.items()) >= COPY
+
+
+def _can_be_reference(column: Column) -> bool:
+    if _asks(column) or column.is_named(_FACT) or (column.has_grades and column.is_named(GRADE)):
+        return False
+    is_other = column.is_named(MODEL) or column.is_named(_JUDGE) or len(column.filled) < 0.8 * len(column.values)
+    is_other = is_other or not (column.is_scalar or column.is_named(_ANSWER))
+    return is_gold(column) or not (is_other or (column.has_grades and not column.is_named(_ANSWER)))
+
+
+def _hits(pairs: Sequence[Pair]) -> tuple[bool, ...]:
+    return tuple(answer is not None and answer == wanted for answer, wanted in pairs)
+
+
+def _share_words(column: Column, other: Column) -> bool:
+    """Whether two names have a word in common, as `base_reply` and `base_ok` do."""
+    words, others = (set(re.findall(r"[a-z]+|\d+", each.name.lower())) for each in (column, other))
+    return bool(words & others)
+
+
+def _confirmed(ours: Sequence[bool], theirs: Sequence[bool]) -> float | None:
+    """The share of equal grades, if it is high and no luck."""
+    num_equal = sum(a == b for a, b in zip(ours, theirs, strict=True))
+    chance = share(ours) * share(theirs) + (1 - share(ours)) * (1 - share(theirs))
+    agreement = num_equal / len(ours)
+    is_high = agreement >= MIN_AGREEMENT and chance < 1 and (agreement - chance) / (1 - chance) >= MIN_KAPPA
+    # The chance that as many of their rarer grade fall on ours: Fisher's exact test.
+    n, a, b, both = len(ours), sum(ours), sum(theirs), sum(x and y for x, y in zip(ours, theirs, strict=True))
+    luck = sum(math.comb(a, k) * math.comb(n - a, b - k) for k in range(both, min(a, b) + 1)) / math.comb(n, b)
+    return agreement if is_high and luck < MAX_CHANCE else None
+
+
+def _luck(num_hits: int, num_tries: int, prob: float) -> float:
+    """The probability of at least so many hits."""
+    return sum(
+        math.comb(num_tries, k) * prob**k * (1 - prob) ** (num_tries - k) for k in range(num_hits, num_tries + 1)
+    )

@@ -1,0 +1,308 @@
+"""Find the fields of a plain table by the names that the user gave, and by names that are known.
+
+A name only counts if the column's values can be that field.
+"""
+
+import re
+from collections.abc import Callable, Iterable, Mapping, Sequence
+
+from quorum.samples.columns import GRADE_WORDS, LISTED, NAMES, STEPS, TEXT
+from quorum.samples.importers.table import PER_SAMPLE, ROW_ID, Layout
+from quorum.samples.parse import shown_keys
+from quorum.samples.paths import ELEMENTS, KEY, MAX_KEYS, VALUES, Each, Steps, paths_named, scope_of
+from quorum.samples.view import Column, Head, share
+
+Found = dict[str, Column]  # by field
+ANSWERS = ("prediction", "predictions", "pred", "preds", "model_answer", "answer")  # the model's; may be a solution
+WORKED = ("solution", "text", "content")  # the model's solution or the reference
+OPEN = ("label", "correct", "answer")  # names of expected answers that also have other meanings
+MODEL = re.compile(
+    r"pred|resp|gen|output|complet|(?<!reward_)model|sampl|extract|pars|assistant|cand|llm|attempt|repl[yi]|rollout|guess|hat\b"
+    r"|vot|maj|student|submi|chosen|select|best|greedy|tries"
+)
+MAX_NUMBERS = 32  # further columns with a number for each sample
+MAX_VARYING = 0.2  # share of problems with several expected answers; texts that are alike cause a few
+MIN_ANSWERS = 5  # different ones; the letters of choices say little about problems
+_ANYWHERE = ("problem", "expected_answer", "num_generated_tokens", "finish_reason")  # others only count near a sample
+_PLURAL = re.compile(r"(?:s|correct)$", re.IGNORECASE)
+_RUNS = ("sample", "attempt", "rollout", "run", "try", *ANSWERS[:-1], *WORKED)  # of numbered columns
+_SCORE = re.compile(r"score|reward|prob|conf|logit|entropy|tokens|value|(?<![a-z])[op]?rm(?![a-z])|risk|num_compared")
+
+
+def named_columns(head: Head, given: Mapping[str, str]) -> Found:
+    """The columns that names tell, for each sample. Without solutions or predicted answers, there is one per record.
+
+    Args:
+        given: field -> path, as the user wrote it.
+
+    Raises:
+        ValueError: a given path leads nowhere.
+    """
+    paths = {field: _given(head, field, text) for field, text in given.items()}
+    if "generation" not in paths:
+        paths = _solutions(head, paths) | paths
+        if "generation" in paths and scope_of(paths["generation"]) == () != scope_of(paths.get("predicted_answer", ())):
+            del paths["generation"]  # one text next to the answers of many samples
+    scope = scope_of(paths.get("generation") or paths.get("predicted_answer", ()))
+    found = {field: head.column(path, scope) for field, path in paths.items()}
+    for field in ("problem", "symbolic_correct", "expected_answer", *NAMES, "seed", "temperature"):
+        if field not in found and field != "generation" and (columns := _candidates(head, scope, field, found)):
+            found[field] = _best(field, columns, found)
+    if not found.keys() & {"expected_answer", "symbolic_correct"}:
+        for column in _by_name(WORKED[:1], _free(head, scope, found))[:1]:
+            if all("####" in text or "\\boxed" in text for text in filter(None, column.texts)) and column.filled:
+                found["expected_answer"] = column
+    return _with_problem_id(found, given)
+
+
+def layout_of(head: Head, found: Found, *, ranked_by: str | None = None) -> Layout:
+    """The layout with these columns, which keeps all further scores of a sample.
+
+    Args:
+        ranked_by: the path of a score that the user named.
+    """
+    columns = {field: column.path for field, column in found.items()}
+    scope = Layout(columns).scope
+    if "model" not in columns and scope and scope[-1] != ELEMENTS and not _is_numbered(scope[-1]):
+        keys = head.column((*scope, KEY), scope)
+        if keys.num_distinct > MAX_KEYS and not columns.keys() & {"id", ROW_ID, "problem"}:
+            columns["id"] = keys.path
+        elif not all(text.isdecimal() for text in keys.texts) and not _problems_are_keyed(found, scope):
+            columns["model"] = keys.path
+    free = [column for column in _free(head, scope, found) if column.is_named(_SCORE) and column.is_scalar]
+    numbers = {c.name: c.path for c in free[:MAX_NUMBERS] if c.filled and c.is_per_sample and c.has_numbers}
+    if ranked_by is not None:
+        numbers.update((ranked_by, path) for path in paths_named(ranked_by, head.records)[:1])
+    numbers = {_own_name(name, path, scope, ranked_by): path for name, path in numbers.items()}
+    values = found["generation"].filled if "generation" in found else []
+    return Layout(columns, numbers, has_bare_numbers=share(isinstance(value, int | float) for value in values) > 0.5)
+
+
+def _own_name(name: str, path: Steps, scope: Steps, ranked_by: str | None) -> str:
+    """A field of a sample's own object keeps its key as its name."""
+    return str(path[-1]) if path[:-1] == scope and name != ranked_by else name
+
+
+def _problems_are_keyed(found: Found, scope: Steps) -> bool:
+    return any(found[field].path[: len(scope)] == scope for field in ("id", "problem") if field in found)
+
+
+def _is_numbered(step: object) -> bool:
+    return isinstance(step, Each) and step != VALUES and "*" in step.name
+
+
+def _given(head: Head, field: str, text: str) -> Steps:
+    """The path that a text names. Inside an object or a list, known names and then the longest texts decide."""
+    columns = [head.column(path) for path in paths_named(text, head.records)]
+    if not columns:
+        raise ValueError(f"there is no column {shown_keys([text])}. {listed(head)}".removesuffix("."))
+    exact = [column for column in columns if column.name == text and column.filled]
+    inner = [column for column in columns if not _is_mixed(column)] or columns
+    if field == "generation":
+        inner = [column for column in inner if column.path[-1] != "user"] or inner
+        named = [c for c in inner if c.names[0] in ("assistant", *NAMES[field], *TEXT, *ANSWERS, *WORKED)]
+        named.sort(key=lambda column: -column.prose)
+    else:
+        named = [column for column in inner if column.names[0] in ("user", *NAMES.get(field, ()))]
+    return (exact or named or sorted(inner, key=lambda column: -sum(map(len, column.texts))))[0].path
+
+
+def _is_mixed(column: Column) -> bool:
+    """Whether a path leads to all values of an object such as a message, and not to one value for each sample."""
+    *_, parent, last = ("", *column.path)
+    return last == KEY or (last == VALUES and not (isinstance(parent, str) and _PLURAL.search(parent)))
+
+
+def listed(head: Head) -> str:
+    return f"Columns: {shown_keys(dict.fromkeys(c.name for c in head.columns(()) if not _is_mixed(c))) or 'none'}."
+
+
+def _by_name(names: Sequence[str], columns: Sequence[Column]) -> list[Column]:
+    """The columns that have one of the names: those with values first, then outer ones, then by the order of names."""
+    ranks = {name: rank for rank, name in reversed(list(enumerate(names)))}
+
+    def order(column: Column) -> tuple[bool, int, int]:
+        if column.name in ranks:
+            return not column.filled, 0, ranks[column.name]
+        return not column.filled, column.depth, min(ranks.get(name, len(names)) for name in column.names)
+
+    return sorted((column for column in columns if ranks.keys() & {column.name, *column.names}), key=order)
+
+
+def _solutions(head: Head, taken: Mapping[str, Steps]) -> dict[str, Steps]:
+    """The path of the model's solutions, or at least of its answers; empty if no name tells."""
+    problems = _by_name(NAMES["problem"], head.columns())
+    columns = [c for c in head.columns() if c.path not in taken.values() and c.path[-1] != "user" and not _is_mixed(c)]
+    outer = [column for column in columns if not column.depth]
+    known = [column for column in _by_name(NAMES["generation"], columns) if _can_be_solutions(column)]
+    listed = [c for c in _by_name((*WORKED, *ANSWERS), columns) if c.path[:-1] == scope_of(c.path) != () and c.prose]
+    choices = [
+        *(column for column in known if not column.depth),
+        *(column for column in _by_name(_RUNS, columns) if _is_numbered(column.path[-1])),
+        *(column for column in problems if column.path[-1] == "assistant"),
+        *(column for column in known if column.depth),
+        *(column for column in listed if not _is_beside(column, problems)),
+    ]
+    if column := next((column for column in choices if column.filled), None):
+        return {"generation": column.path}
+    references = [c for c in _by_name(NAMES["expected_answer"][:-1], outer) if c.filled and not c.has_grades]
+    has_other = any(
+        c.is_named(MODEL) and c.is_long and c not in problems for c in outer
+    )  # then `answer` is not the model's
+    names = ANSWERS if (references or "expected_answer" in taken) and not has_other else ANSWERS[:-1]
+    own = [column for column in _by_name(NAMES["predicted_answer"], outer) if column.filled]
+    for column in (column for column in _by_name(names, outer) if column.filled):
+        if column.prose or ELEMENTS in column.path:
+            return {"generation": column.path}
+        own.append(column)
+    if own and "predicted_answer" not in taken:
+        return {"generation" if own[0].prose > 0.5 and own[0].is_long else "predicted_answer": own[0].path}
+    for column in _by_name(WORKED, outer)[:1] if problems else ():
+        if column.varies_within(head.column(problems[0].path, scope_of(column.path))):
+            return {"generation": column.path}
+    return {"generation": choices[0].path} if choices else {}
+
+
+def _is_beside(column: Column, others: Iterable[Column]) -> bool:
+    return any(other.path[:-1] == column.path[:-1] for other in others)
+
+
+def _can_be_solutions(column: Column) -> bool:
+    """Texts in `choices` are options, those in `result` say what happened, and `steps` and `samples` may be counts."""
+    if column.names[0] in ("choices", "result"):
+        return False
+    is_count = column.names[0] in (*STEPS, *LISTED) and not scope_of(column.path) and column.is_scalar
+    return not (is_count and column.filled and column.has_numbers)
+
+
+def _free(head: Head, scope: Steps, found: Found) -> list[Column]:
+    """The columns that hold no field yet, and do not lie inside one."""
+    taken = {column.path for column in found.values()}
+    around = taken - {scope}  # a list of texts may also hold objects with scores
+    inside = (c for c in head.columns(scope) if c.path not in taken)
+    return [c for c in inside if not any(c.path[: len(path)] == path for path in around)]
+
+
+def _candidates(head: Head, scope: Steps, field: str, found: Found) -> list[Column]:
+    """The columns with a name for a field and values that fit it, the likeliest first."""
+    columns = _by_name(NAMES.get(field, (field,)), _free(head, scope, found))
+    if field in PER_SAMPLE:
+        columns = [column for column in columns if column.is_per_sample]
+    if field not in _ANYWHERE:
+        homes = [found[name].path[:-1] for name in ("problem", "expected_answer") if name in found and field == "id"]
+        homes = [scope, *(home for home in homes if scope_of(home))]
+        columns = [c for c in columns if not c.depth or c.path[:-1] in homes or c.path[:-2] == scope != ()]
+    if field == "symbolic_correct" and "generation" in found and found["generation"].names[0] in STEPS:
+        columns = [column for column in columns if "label" not in column.names]  # they are about steps
+    return [column for column in columns if not _is_mixed(column) and _FITS[field](column, found)]
+
+
+def _can_be_expected(column: Column, found: Found) -> bool:
+    if column.has_grades and set(column.names) & set(NAMES["symbolic_correct"]):
+        return False
+    if column.depth and "symbolic_correct" in found and column.name not in NAMES["expected_answer"]:
+        return column.path[:-1] == scope_of(column.path) and _is_fixed(column, found)
+    if not set(column.names) & set(OPEN):
+        return True
+    is_models = column.depth and any(isinstance(step, str) and MODEL.search(step.lower()) for step in column.path[:-1])
+    if is_models and not ("problem" in found and _is_beside(column, [found["problem"]])):
+        return False
+    return _is_fixed(column, found)
+
+
+def _is_fixed(column: Column, found: Found) -> bool:
+    """Whether the samples of a problem have the same value, as far as the problems are known."""
+    problem = found.get("problem")
+    if problem is None or (problem.num_distinct == 1 and not scope_of(column.path)):
+        return True
+    return column.varies_within(problem) <= MAX_VARYING
+
+
+def _can_be_id(column: Column, found: Found) -> bool:
+    """An id stands next to its problem: not inside one of its samples, and not above a list of problems."""
+    problem = found.get("problem") or found.get("expected_answer")
+    if problem is None:
+        return column.is_scalar and not scope_of(column.path)
+    is_inside = len(scope_of(column.path)) > 0 and not scope_of(problem.path)
+    return column.is_scalar and not is_inside and (not problem.varies_within(None) or column.varies_within(None) > 0)
+
+
+def _is_whole(column: Column, _: Found) -> bool:
+    return column.is_scalar and all(text.removeprefix("-").isdecimal() for text in column.texts if text)
+
+
+def _is_sample_index(column: Column, _: Found) -> bool:
+    return column.is_per_sample and column.is_scalar and all(text.isdecimal() for text in column.texts if text)
+
+
+def _is_text(column: Column, _: Found) -> bool:
+    return all(isinstance(value, str) for value in column.filled)
+
+
+_FITS: dict[str, Callable[[Column, Found], bool]] = {
+    "id": _can_be_id,
+    "sample": _is_sample_index,
+    "problem": lambda column, _: column.is_scalar and column.path[-1] != "assistant",
+    "expected_answer": _can_be_expected,
+    "predicted_answer": lambda column, _: not any(isinstance(value, dict) for value in column.filled),
+    "symbolic_correct": lambda column, _: column.has_grades,
+    "reward_model_score": lambda column, _: column.has_numbers,
+    "model": _is_text,
+    "num_generated_tokens": _is_whole,
+    "finish_reason": _is_text,
+    "seed": _is_whole,
+    "temperature": lambda column, _: column.is_scalar and column.has_numbers,
+}
+
+
+def _best(field: str, columns: list[Column], found: Found) -> Column:
+    """The first column, unless a later one tells problems apart and the first does not."""
+    if field == "problem":  # not an instruction that all problems share
+        return next((column for column in columns if column.num_distinct > 1), columns[0])
+    if field == "id" and "problem" not in found:  # not one that each sample has for itself
+        expected = found.get("expected_answer")
+        shared = (
+            c for c in columns if 1 < c.num_distinct < len(c.filled) and not (expected and expected.varies_within(c))
+        )
+        return next(shared, columns[0])
+    return columns[0]
+
+
+def _with_problem_id(found: Found, given: Mapping[str, str]) -> Found:
+    """Leave out what does not identify problems or samples, such as an `id` that each sample has for itself."""
+    id_, problem, expected = map(found.get, ("id", "problem", "expected_answer"))
+    left_out = set()
+    if id_ and problem and expected and _is_no_question(problem, id_, expected):
+        left_out.add("problem")
+    elif id_ and problem and problem.filled and "id" not in given:
+        is_unique = id_.num_distinct == len(id_.filled)
+        is_numbered = "sample" in found or not id_.is_per_sample
+        if problem.num_distinct < len(problem.filled) if is_unique else problem.varies_within(id_) and not is_numbered:
+            left_out.add("id")
+        elif is_unique and not is_numbered:
+            found = {ROW_ID if field == "id" else field: column for field, column in found.items()}
+    keys = [found[field].texts for field in ("id", "problem", "sample") if field in found and field not in left_out]
+    if "sample" in found and "generation" in found:
+        numbered = set(zip(*keys, strict=True))
+        if len(set(zip(*keys, found["generation"].texts, strict=True))) > len(numbered):
+            left_out.add("sample")  # several runs number their samples alike
+    return {field: column for field, column in found.items() if field in given or field not in left_out}
+
+
+def _is_no_question(problem: Column, id_: Column, expected: Column) -> bool:
+    """Whether the ids tell problems apart, and the texts are one instruction or several prompts for each problem."""
+    if expected.varies_within(id_) or expected.num_distinct <= MIN_ANSWERS:
+        return False
+    return problem.num_distinct == 1 or problem.varies_within(id_) > 0.5
+
+
+def open_question(found: Found, given: Mapping[str, str]) -> str | None:
+    """What a column with an open name may be, if its values do not tell either."""
+    grades, expected = found.get("symbolic_correct"), found.get("expected_answer")
+    if grades and expected is None and "symbolic_correct" not in given and grades.names[0] in OPEN:
+        are_words = all(text.lower() in {"true", "false", "", *GRADE_WORDS} for text in grades.texts)
+        if not are_words and not ("problem" in found and grades.varies_within(found["problem"])):
+            return f"`{shown_keys([grades.name])}` holds only 0 and 1, which may be grades or the expected answers"
+    if expected and "expected_answer" not in given and expected.names[0] in OPEN[:2] and expected.has_yes_or_no:
+        return f"`{shown_keys([expected.name])}` holds only yes and no, which may be grades or the expected answers"
+    return None

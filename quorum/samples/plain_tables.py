@@ -1,0 +1,378 @@
+"""Decide how to read a plain table: by its names, by a reading that its own grades confirm, or not without asking."""
+
+import dataclasses
+import re
+import shlex
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from quorum.samples.columns import plain_name
+from quorum.samples.importers.table import PER_SAMPLE, ROW_ID, Layout
+from quorum.samples.inference import COPY, MIN_AGREEMENT, MIN_PROBLEMS, Reading, is_gold, readings
+from quorum.samples.known_names import MODEL, OPEN, Found, layout_of, listed, named_columns, open_question
+from quorum.samples.parse import shown_keys
+from quorum.samples.paths import Each
+from quorum.samples.rows import ReadOptions, Row
+from quorum.samples.trial import Advice, Trial
+from quorum.samples.view import MAX_ROWS, Column, Head, share
+
+MAX_ADVICE = 3  # readings that are shown
+MAX_TRIED = 8
+MAX_BAD = 0.1  # share of records that advice may leave out
+MIN_SCORES = 4  # fewer may follow the grades by chance
+MAX_REWARDS = 4  # different rewards of a rule, such as 0, 0.1 for the right form, and 1
+MAX_RUNS = 12
+MAX_NAME = 500  # characters of a path in a command
+SHOWN = ("id", "problem", "generation", "predicted_answer", "expected_answer", "symbolic_correct")
+_ONE_EACH = "No column holds the problems or their ids, so each row counts as a problem of its own."
+_NO_PROBLEMS = "no column is known to hold the problems"
+_SETTING = re.compile(
+    r"temp|method|strategy|mode$|setting|variant|condition|config|checkpoint|approach|prompt_|style|^step$"
+)
+
+
+class Unclear(ValueError):
+    """A table that needs options. Its message says what is unclear, and ends with the fix if there is no advice."""
+
+    def __init__(self, question: str, advice: Iterable[Advice] = ()) -> None:
+        super().__init__(question)
+        self.advice = list(advice)
+
+
+@dataclass(frozen=True)
+class PlainTable:
+    """The first records of a table, with the user's options.
+
+    Attributes:
+        is_whole: whether the file has no more records.
+    """
+
+    head: Head
+    options: ReadOptions
+    is_whole: bool
+    _trials: dict[object, Trial] = dataclasses.field(default_factory=dict)
+
+    @property
+    def given(self) -> Mapping[str, str]:
+        return self.options.fields or {}
+
+    def by_names(self) -> tuple[Layout, list[str]] | None:
+        """The layout and notes on it, if names tell it and the content does not contradict them.
+
+        Raises:
+            ValueError: a column that the user named is missing, or it is unclear what the scores are.
+        """
+        found = self._named(self.given)
+        if self._question(found) is not None:
+            return None
+        if not found.keys() & {"expected_answer", "symbolic_correct"}:
+            return (
+                None if any(c.has_grades and c.num_distinct > 1 for c in self.head.columns()) else self._checked(found)
+            )
+        return None if self.options.need_answers and self._is_doubtful(found) else self._checked(found)
+
+    def by_content(self) -> tuple[Layout, list[str]]:
+        """The layout and notes on it, where names are not enough.
+
+        Raises:
+            Unclear: the user has to choose, or the table lacks something.
+        """
+        named = self._named(self.given)
+        question, found = self._question(named), readings(self.head, self.given)
+        confirmed = [reading for reading in found if reading.is_confirmed]
+        if confirmed and all(reading.grades_like(confirmed[0]) for reading in confirmed):
+            if (inferred := self._inferred(confirmed[0], named)) is not None:
+                return inferred
+        elif confirmed and question is None and not self._agrees(named):
+            question = "the file's grades do not fit the columns with known names, but several other readings."
+        if question is None:
+            return self._despite_doubts(named, found)
+        if question.startswith(_NO_PROBLEMS):
+            if advice := self._advice(reading for reading in found if reading.columns.keys() & {"problem", "id"}):
+                raise Unclear(question, advice)
+            layout, notes = self._checked(named)
+            return layout, [*notes, *([] if layout.scope else [_ONE_EACH])]
+        advice = self._advice([*self._open_readings(named), *found[:1], *self._side_by_side(found), *found[1:]])
+        is_solved = named.keys() & {"generation", "predicted_answer"} or any(0 < share(r.hits) < COPY for r in found)
+        if advice and "problem" in named and not is_solved:
+            question += " If it only holds problems, let a model solve them with `quorum sample`."
+        raise Unclear(question if advice else f"{question} {self._lack(named, found)}", advice)
+
+    def advice_as_named(self) -> list[Advice]:
+        """What the options read as they are, or else the best reading."""
+        try:
+            if self.by_names() is not None:
+                return list(self._tried({}))
+        except ValueError:
+            pass
+        return self._advice(readings(self.head, self.given))[:1]
+
+    def note_if_none_correct(self, layout: Layout) -> str:
+        """The columns that were read, and options with which some samples are correct."""
+        names = {field: shown_keys([name]) for field, name in layout.names.items()}
+        text = f"Expected answers were read from `{names['expected_answer']}`, solutions from "
+        text += f"`{names.get('generation') or names['predicted_answer']}`."
+        found = (r for r in readings(self.head, {}) if any(r.hits) and "expected_answer" in r.columns)
+        for advice in self._advice(found)[:1]:
+            return f"{text} Other columns fit better ({advice.result}): add {advice.options}."
+        return f"{text} If other columns have them, name these with --field."
+
+    def _named(self, given: Mapping[str, str]) -> Found:
+        """The columns by their names. The one that the user wants to rank by keeps its name."""
+        found = named_columns(self.head, given)
+        is_own = self.options.score not in Row.model_fields
+        return {
+            field: c for field, c in found.items() if field in given or not (is_own and c.name == self.options.score)
+        }
+
+    def _question(self, found: Found) -> str | None:
+        """What names leave open; None if nothing."""
+        if not found.keys() & {"generation", "predicted_answer"}:
+            what = "the model's solutions"
+        elif unclear := open_question(found, self.given):
+            return f"{unclear}."
+        elif self.options.need_answers and not found.keys() & {"expected_answer", "symbolic_correct"}:
+            what = "the expected answers"
+        elif not found.keys() & {"problem", "id", ROW_ID}:
+            what = "the problems"
+        else:
+            return None
+        return f"no column is known to hold {what}. {listed(self.head)}"
+
+    def _trial(self, found: Found) -> Trial:
+        key = tuple((field, column.path) for field, column in found.items())
+        if key not in self._trials:
+            self._trials[key] = Trial(layout_of(self.head, found), self.head.records, max_rows=MAX_ROWS)
+        return self._trials[key]
+
+    def _agrees(self, found: Found) -> bool:
+        agreements = self._trial(found).agreements
+        return bool(agreements) and share(agreements) >= MIN_AGREEMENT
+
+    def _is_doubtful(self, found: Found) -> bool:
+        """Whether the file's grades disagree, or so many samples are correct that the columns may be the same thing."""
+        if "expected_answer" not in found or self.given.keys() >= {"expected_answer", "generation"}:
+            return False
+        trial = self._trial(found)
+        if len(trial.grades) < MIN_PROBLEMS:
+            return False
+        return share(trial.agreements) < MIN_AGREEMENT if trial.agreements else not 0.03 < trial.accuracy < COPY
+
+    def _despite_doubts(self, named: Found, found: Sequence[Reading]) -> tuple[Layout, list[str]]:
+        """Read by names, unless all samples would be correct and another reading explains why."""
+        layout, notes = self._checked(named)
+        expected, trial = named.get("expected_answer"), self._trial(named)
+        grades = [row.symbolic_correct for row in trial.rows if row.symbolic_correct is not None]
+        is_open = expected is not None and "expected_answer" not in self.given and bool(set(expected.names) & set(OPEN))
+        if expected and is_open and share(grades) > 10 * trial.accuracy + 0.1:
+            layout, notes = self._checked({field: c for field, c in named.items() if c is not expected})
+            return layout, [
+                f"`{shown_keys([expected.name])}` does not fit the file's grades, so only these are used.",
+                *notes,
+            ]
+        if expected is None or not self.options.need_answers or trial.accuracy < COPY or self._agrees(named):
+            return layout, notes
+        own = named.get("generation") or named["predicted_answer"]
+        rivals = []
+        for reading in (reading for reading in found if 0 < share(reading.hits) < COPY):
+            solutions, reference = reading.columns.get("generation"), reading.columns.get("expected_answer")
+            if (solutions and solutions.path != own.path and solutions.is_named(MODEL) and not self.given) or (
+                is_open and (reference is None or is_gold(reference) or reference.prose > 0.5)
+            ):
+                rivals.append(reading)
+        text = f"nearly all answers in `{shown_keys([own.name])}` equal `{shown_keys([expected.name])}`"
+        if advice := self._advice(rivals)[: MAX_ADVICE - 1]:
+            as_named = self._tried({f: named[f].name for f in SHOWN[2:5] if f in named})
+            raise Unclear(f"{text}, so the two may be the same thing.", [*advice, *as_named])
+        if is_open and trial.num_problems >= 4 * MIN_PROBLEMS:
+            if "problem" not in named:
+                raise Unclear(
+                    f"{text}, which seems to be the model's own answer. Add a column `expected_answer`. If it does "
+                    f"hold the expected answers, name it with {_option('expected_answer', expected)}."
+                )
+            notes.append(f"N{text[1:]}. Check that it holds the expected answers, and not the model's own.")
+        return layout, notes
+
+    def _inferred(self, reading: Reading, named: Found) -> tuple[Layout, list[str]] | None:
+        """The layout of a confirmed reading, with a note that says what was read; None if it does not work."""
+        fields = self._fields(reading)
+        if not fields or not any(self._tried(fields)):
+            return None
+        layout, notes = self._checked(self._named({**self.given, **fields}), {**self.given, **fields})
+        read = ", ".join(
+            f"{field} from `{shown_keys([layout.names[field]])}`" for field in SHOWN[:-1] if field in layout.names
+        )
+        flag = shown_keys([reading.columns["symbolic_correct"].name])
+        note = (
+            f"Read {read}. The file's own grades in `{flag}` confirm this on {reading.agreement:.0%} of "
+            f"{len(reading.hits)} samples. To read it in another way, name the columns with --field."
+        )
+        return layout, [note, *notes]
+
+    def _fields(self, reading: Reading) -> dict[str, str]:
+        """The `--field` options that a reading needs besides the user's."""
+        fields: dict[str, str] = {}
+        for field in ("generation", "predicted_answer", "problem", "id", "expected_answer", "symbolic_correct"):
+            if (column := reading.columns.get(field)) is not None:
+                named = self._named({**self.given, **fields})
+                known = named.get(field) or named.get(ROW_ID if field == "id" else field)
+                if known is None or known.path != column.path or (field in SHOWN[4:] and open_question(named, fields)):
+                    fields[field] = column.name
+        return fields
+
+    def _open_readings(self, named: Found) -> list[Reading]:
+        """Both meanings of a column that may hold grades or expected answers."""
+        if not open_question(named, self.given):
+            return []
+        column = named.get("expected_answer") or named["symbolic_correct"]
+        return [Reading({field: column}, 0) for field in ("symbolic_correct", "expected_answer")]
+
+    def _side_by_side(self, found: Sequence[Reading]) -> list[Reading]:
+        """The columns with the solutions of several models, as samples of the same problems."""
+        alike = {
+            column.name: None
+            for reading in found
+            if (column := reading.columns.get("generation")) and len(column.path) == 1
+            if reading.columns.get("expected_answer", column) is found[0].columns.get("expected_answer")
+        }
+        if len(alike) < 2 or any("," in name for name in alike):
+            return []
+        names = [name for name in dict.fromkeys(c.name for c in self.head.columns(())) if name in alike]
+        joined = self.head.column((Each(",".join(names)),))
+        columns = {field: column for field, column in found[0].columns.items() if field not in PER_SAMPLE}
+        return [Reading(columns | {"generation": joined}, 0)]
+
+    def _advice(self, found: Iterable[Reading]) -> list[Advice]:
+        """The best readings that work and differ."""
+        advice: dict[object, Advice] = {}
+        shown: list[Reading] = []
+        usable = (r for r in found if not self.options.need_answers or r.columns.keys() & set(SHOWN[4:]))
+        for reading, _ in zip(usable, range(MAX_TRIED), strict=False):
+            if len(advice) < MAX_ADVICE and not any(reading.hits and reading.grades_like(other) for other in shown):
+                for tried in self._tried(self._fields(reading)):
+                    if tried.arguments:
+                        advice.setdefault(tried.examples, tried)
+                        shown.append(reading)
+        return list(advice.values())
+
+    def _tried(self, fields: Mapping[str, str]) -> Iterator[Advice]:
+        """The advice to add these fields, with any further options that they need; nothing if they do not work."""
+        table = replace(self, options=replace(self.options, fields={**self.given, **fields}))
+        try:
+            found = table._named(table.given)
+            question = table._question(found)
+            if question and not question.startswith(_NO_PROBLEMS):
+                return
+            layout, _ = table._checked(found)
+        except ValueError:
+            return
+        trial, options = Trial(layout, self.head.records), self.options
+        if not (trial.has_solutions and trial.is_consistent) or trial.num_bad > MAX_BAD * len(self.head.records):
+            return
+        if options.need_answers and trial.num_unlabelled == trial.num_problems:
+            return
+        if not all(name.isprintable() and len(name) <= MAX_NAME for name in fields.values()):
+            return
+        arguments = [part for field, name in fields.items() for part in ("--field", f"{field}={name}")]
+        if options.score_transform is None and any(
+            score is not None and (score < 0 or score > 1) for score in trial.scores
+        ):
+            arguments += ["--score-transform", "sigmoid"]
+        arguments += ["--skip-bad-rows"] * (trial.num_bad > 0 and not options.skip_bad_rows)
+        arguments += ["--skip-unlabelled"] * (options.need_answers and trial.num_unlabelled > 0)
+        result = f"{_counted(len(trial.rows), 'sample')} of {_counted(trial.num_problems, 'problem')}"
+        result += f", about {trial.accuracy:.0%} correct" if trial.grades else ""
+        result += "" if self.is_whole and trial.is_whole else ", at the start of the file"
+        columns = {field: found[field] for field in SHOWN if field in found and found[field].filled}
+        examples = ((field, column.name, next(filter(None, column.texts), "")) for field, column in columns.items())
+        yield Advice(tuple(arguments), result, tuple(examples))
+
+    def _lack(self, named: Found, found: Sequence[Reading]) -> str:
+        """What a table lacks that no option can supply."""
+        has_solutions = any("generation" in r.columns and r.columns["generation"].is_named(MODEL) for r in found)
+        if not has_solutions and not named.keys() & {"generation", "predicted_answer"}:
+            sampling = ", or let a model solve the problems with `quorum sample`" if "problem" in named else ""
+            return f"Add a column `generation`{sampling}."
+        if named.keys() & set(SHOWN[4:]) or not self.options.need_answers:
+            return "No reading of the columns works. Name them with --field, such as --field generation=NAME."
+        if "problem" not in named and (key := named.get("id")):
+            place = "the batch's input or the data set" if plain_name(key.name) == "custom_id" else "the data set"
+            return (
+                f"The file has neither questions nor answers. Both belong to `{shown_keys([key.name])}` in {place}: "
+                "add them to each row as `problem` and `expected_answer`."
+            )
+        return (
+            "The file has no expected answers: add a column `expected_answer`. `quorum rerank` chooses answers "
+            "without them."
+        )
+
+    def _checked(self, found: Found, given: Mapping[str, str] | None = None) -> tuple[Layout, list[str]]:
+        """The layout without scores that are no evaluator's, and notes on it.
+
+        Raises:
+            Unclear: all scores are 0 or 1, and nothing tells what they mean.
+        """
+        given, notes = self.given if given is None else given, []
+        if (scores := found.get("reward_model_score")) and "reward_model_score" not in given:
+            if reason := self._why_not_scores(found):
+                found = {field: column for field, column in found.items() if field != "reward_model_score"}
+                notes.append(
+                    f"`{shown_keys([scores.name])}` {reason}, so it is not used to rerank. If an evaluator wrote it, "
+                    f"add {_option('reward_model_score', scores)}."
+                )
+            elif scores.has_grades and scores.num_distinct > 1 and "symbolic_correct" not in found:
+                what = "holds only 0 and 1, which may be grades or an evaluator's scores"
+                advice = (self._tried({field: scores.name}) for field in ("symbolic_correct", "reward_model_score"))
+                raise Unclear(f"`{shown_keys([scores.name])}` {what}.", (each for part in advice for each in part))
+        layout = layout_of(
+            self.head, found, ranked_by=None if self.options.score in Row.model_fields else self.options.score
+        )
+        return layout, notes + self._runs_note(found, layout)
+
+    def _why_not_scores(self, found: Found) -> str | None:
+        """Why the column named like a score is none; None if it may be one.
+
+        Reranking by rewards that were computed from the expected answers would look perfect.
+        """
+        trial = self._trial(found)
+        pairs = [(score, grade) for i, grade in trial.grades.items() if (score := trial.scores[i]) is not None]
+        values = {score for score in trial.scores if score is not None}
+        top = max(values, default=0)
+        are_rewards = len(pairs) >= MIN_SCORES and len(values) <= MAX_REWARDS and min(values) in (-1, 0)
+        if are_rewards and share((score >= 1) == grade for score, grade in pairs) >= MIN_AGREEMENT:
+            return "was computed from the expected answers"
+        if any(isinstance(value, bool) for value in found["reward_model_score"].filled):
+            return "holds grades"
+        per_problem = {(row.id, score) for row, score in zip(trial.rows, trial.scores, strict=True)}
+        is_fixed = len(per_problem) == trial.num_problems and len(trial.rows) >= MIN_SCORES
+        if (
+            is_fixed
+            and top > 1
+            and all(float(value).is_integer() for value in values)
+            and not self.options.score_transform
+        ):
+            return "never differs between the samples of a problem, like the points that a question is worth"
+        return None
+
+    def _runs_note(self, found: Found, layout: Layout) -> list[str]:
+        """A note if a setting tells runs apart whose samples vote together."""
+        key = found.get("id") or found.get("problem")
+        if key is None or ("model" in found and found["model"].num_distinct > 1):
+            return []
+        for column in self.head.columns(layout.scope):
+            is_setting = column.is_named(_SETTING) and column.is_scalar and 1 < column.num_distinct <= MAX_RUNS
+            if is_setting and not column.prose and column.varies_within(key) > 0.5:
+                name, values = shown_keys([column.name]), shown_keys(dict.fromkeys(filter(None, column.texts)))
+                return [
+                    f"The file holds runs that differ in `{name}` ({values}). Their samples vote together. To see the "
+                    f"accuracy of each run, add {_option('model', column)}."
+                ]
+        return []
+
+
+def _option(field: str, column: Column) -> str:
+    return f"--field {shlex.quote(f'{field}={shown_keys([column.name])}')}"
+
+
+def _counted(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

@@ -1,0 +1,164 @@
+"""Try a reading on the first records of a file, so that only advice that works is printed."""
+
+import shlex
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Protocol
+
+from quorum.answers import extract_answer, is_correct
+from quorum.errors import IN_MEMORY, RowError
+from quorum.samples.importers.base import Numbering, Origin, Rows
+from quorum.samples.inference import TAIL_CHARS, spread
+from quorum.samples.parse import shown, shown_keys
+from quorum.samples.rows import Row, ScoreConverter
+from quorum.samples.view import share
+
+MAX_ROWS = 2_000
+_RAW_SCORES = ScoreConverter(step_score="last", transform=lambda value: value)
+
+
+class Reader(Protocol):
+    """A tool's importer, or the layout of a plain table."""
+
+    @property
+    def name(self) -> str: ...
+
+    def convert(self, record: Mapping[str, Any], origin: Origin) -> Rows: ...
+
+
+class Trial:
+    """The rows that a reader makes of some records.
+
+    Attributes:
+        scores: of each row, as in the file.
+        num_bad: records that are refused.
+        is_whole: whether all records were tried.
+    """
+
+    def __init__(
+        self, reader: Reader, records: Sequence[Mapping[str, Any]], path: Path = IN_MEMORY, *, max_rows: int = MAX_ROWS
+    ) -> None:
+        self.rows, self.scores, self.num_bad = list[Row](), list[float | None](), 0
+        self.is_whole = True
+        numbering = Numbering()
+        for number, record in enumerate(records):
+            try:
+                found = list(reader.convert(record, Origin(path, number + 1, number, _RAW_SCORES, numbering)))
+                self.rows += [Row.model_validate({**fields, "reward_model_score": None}) for fields in found]
+                self.scores += [fields.get("reward_model_score") for fields in found]
+            except ValueError:
+                self.num_bad += 1
+            if len(self.rows) >= max_rows:
+                self.is_whole = number + 1 == len(records)
+                break
+
+    @property
+    def has_solutions(self) -> bool:
+        return not all(row.is_blank for row in self.rows)
+
+    @property
+    def num_problems(self) -> int:
+        return len({row.id for row in self.rows})
+
+    @property
+    def num_unlabelled(self) -> int:
+        """Problems with neither an expected answer nor a grade."""
+        labelled = {row.id for row in self.rows if row.expected_answer is not None or row.symbolic_correct is not None}
+        return self.num_problems - len(labelled)
+
+    @property
+    def is_consistent(self) -> bool:
+        """Whether each problem has one expected answer, and each key one sample."""
+        answers: dict[str, str] = {}
+        samples: dict[tuple[str, int], Row] = {}
+        for row in self.rows:
+            first = row.expected_answer and answers.setdefault(row.id, row.expected_answer)
+            if (
+                first
+                and first != row.expected_answer
+                and not is_correct(row.expected_answer, problem="", expected=first)
+            ):
+                return False
+            if samples.setdefault(row.key, row) != row:
+                return False
+        return True
+
+    @cached_property
+    def grades(self) -> dict[int, bool]:
+        """Whether some rows are correct, by their index: as we grade them, or as the file does if we cannot."""
+        return dict(self._graded())
+
+    def _graded(self) -> Iterator[tuple[int, bool]]:
+        for index in spread(len(self.rows)):
+            row = self.rows[index]
+            if row.expected_answer is not None:
+                text = row.generation[-TAIL_CHARS:]
+                answer = row.predicted_answer if row.is_extracted else extract_answer(text, problem=row.problem)
+                yield index, is_correct(answer, problem=row.problem, expected=row.expected_answer)
+            elif row.symbolic_correct is not None:
+                yield index, row.symbolic_correct
+
+    @property
+    def accuracy(self) -> float:
+        return share(self.grades.values())
+
+    @property
+    def agreements(self) -> list[bool]:
+        """Whether the file's grade equals ours, for the rows that have both."""
+        pairs = ((self.rows[index], grade) for index, grade in self.grades.items())
+        return [
+            row.symbolic_correct == ours
+            for row, ours in pairs
+            if None not in (row.symbolic_correct, row.expected_answer)
+        ]
+
+
+@dataclass(frozen=True, slots=True)
+class Advice:
+    """Options that were tried on a file, and what they read.
+
+    Attributes:
+        arguments: to add to a command line.
+        result: the number of problems and samples, and how many are correct.
+        examples: (field, column, one of its values).
+    """
+
+    arguments: tuple[str, ...]
+    result: str
+    examples: tuple[tuple[str, str, str], ...]
+
+    @property
+    def options(self) -> str:
+        return shlex.join(self.arguments)
+
+    def described(self, command: str | None = None) -> str:
+        """A few lines that end with the complete command, or else with the options to add."""
+        examples = [(field, shown_keys([column]), shown(value)) for field, column, value in self.examples]
+        widths = [max((len(example[i]) for example in examples), default=0) for i in (0, 1)]
+        lines = [f"{field:{widths[0]}}  {column:{widths[1]}}  {value}" for field, column, value in examples]
+        return "\n   ".join([self.result, *lines, f"{command} {self.options}" if command else f"add {self.options}"])
+
+
+class UnclearFile(RowError):
+    """A file that can be read only after the user has chosen a reading.
+
+    Attributes:
+        question: what is unclear.
+        advice: the readings, the best first.
+    """
+
+    def __init__(self, path: Path, question: str, advice: Sequence[Advice]) -> None:
+        self.question, self.advice = question, tuple(advice)
+        super().__init__(path, 1, self.described())
+
+    def described(self, command: str | None = None) -> str:
+        """The question and the readings.
+
+        Args:
+            command: the one that the user ran.
+        """
+        lead = "This reading works; check" if len(self.advice) == 1 else "These readings work; choose one by"
+        parts = (f"{number}. {advice.described(command)}" for number, advice in enumerate(self.advice, 1))
+        return "\n\n".join([f"{self.question}\n{lead} its examples:", *parts])
