@@ -73,7 +73,12 @@ def _run(arguments: list[str]) -> int:
         _discard_stdout()
         return 0
     except InputError as error:
-        return _fail(error, 2)
+        if not hasattr(error, "advice"):
+            return _fail(error, 2)
+        from quorum.commands.files import choose_reading  # slow to import
+
+        chosen = choose_reading(error, arguments)
+        return _run(chosen) if chosen else 2
     except QuorumError as error:
         return _fail(error, 1)
     except KeyboardInterrupt as error:
