@@ -8,7 +8,7 @@ import logging
 from collections.abc import Sequence
 from typing import Any
 
-from quorum.api.choosing import grade
+from quorum.api.answers import grade
 from quorum.errors import InputError
 
 # Where data sets keep the expected answer; the first name found is used.

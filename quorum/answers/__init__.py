@@ -9,7 +9,9 @@ An answer is cleaned (`cleaning.py`), parsed (`lexer.py`, `parser.py`) and evalu
 `keys.py` turns the result into a key.
 """
 
-from quorum.answers.equivalence import Grade, Grouping, as_asked, cluster, grade, group, is_correct, is_settled
+from quorum.answers.asked import as_asked
+from quorum.answers.choices import has_choices
+from quorum.answers.equivalence import Grade, Grouping, cluster, grade, group, is_correct, is_settled
 from quorum.answers.extract import extract_answer
 from quorum.answers.policy import Policy
 from quorum.answers.reading import Reading, read_sample, read_samples, settle
@@ -24,6 +26,7 @@ __all__ = [
     "extract_answer",
     "grade",
     "group",
+    "has_choices",
     "is_correct",
     "is_settled",
     "read_sample",

@@ -9,7 +9,8 @@ from quorum.answers.lexer import Token
 from quorum.answers.literals import based, decimal, ellipsis, repeating
 from quorum.answers.nodes import Node, as_set, list_items, ungroup
 from quorum.answers.policy import ParseError
-from quorum.answers.units import CURRENCIES, CURRENCY_CODES, UnitReader
+from quorum.answers.units import CURRENCIES, UnitReader
+from quorum.answers.words import CURRENCY_CODES, FIGURES
 
 OPENERS = frozenset(("(", "[", "{", r"\{", "<(", "lfloor", "lceil"))
 _MATRICES = frozenset(("pmatrix", "bmatrix", "Bmatrix", "matrix", "smallmatrix", "array", "vmatrix"))
@@ -100,7 +101,8 @@ class Brackets(UnitReader):
         self.next()
         if self.accept("in"):
             self.open_bars += 1
-            self.deeper(self.union)
+            if self.deeper(self.union) not in (nodes.Symbol("reals"), nodes.Symbol("R")):
+                raise ParseError("a condition on other numbers than the reals")
             self.open_bars -= 1
         self.expect(":", "|")
         condition = self.deeper(self.items)
@@ -159,7 +161,6 @@ _UNSUPPORTED = frozenset(
     "subset subseteq supset supseteq subsetneq nsubseteq propto gg ll prec succ preceq succeq leftarrow Leftarrow "
     "longrightarrow parallel nparallel perp oplus otimes odot star bullet vdash models asymp nmid neg lnot".split()
 )
-_SHORT_WORDS = frozenset("no is it to of in if on up so at by as he we us do go my am an ok".split())
 _INVERSE = {name: f"a{name}" for name in "sin cos tan cot sec csc sinh cosh tanh".split()}
 _CONSTANTS = frozenset(("pi", "infty", "e", "i", "I"))
 
@@ -229,11 +230,12 @@ class Atoms(Brackets):
         name = token.value
         while self.at("'"):
             name += self.next().value
-        if name in _CONSTANTS or self.peek().spaced:
+        if name in _CONSTANTS:
             return nodes.Symbol(name)
         if self.at("("):
             return self.call(name)
-        if self.peek().kind == "num" and self.peek().value.isdigit():  # x1 is a name, not x times 1
+        is_factor = self.peek().spaced or (self.peek(1).value == "^" and self.peek(2).kind != "num")  # n2^{n-1}
+        if self.peek().kind == "num" and self.peek().value.isdigit() and not is_factor:  # x1 is a name
             return nodes.Subscript(name, decimal(self.next().value))
         return nodes.Symbol(name)
 
@@ -251,15 +253,10 @@ class Atoms(Brackets):
         return call
 
     def words(self, token: Token) -> Node:
-        """Read letters that look like a product (`ab`, `xyz`) as a product, and other words as text."""
-        if token.kind == "word" and _is_product_of_letters(token.value):
-            letters = [Token("sym", letter) for letter in token.value[1:]]
-            self.tokens[self.position : self.position] = letters
-            return self.symbol(Token("sym", token.value[0]))
         if token.value.upper() in CURRENCY_CODES and self.starts_factor():
             return nodes.Quantity(self.deeper(self.signed), token.value)
         content = [token.value]
-        while self.peek().kind in ("word", "text") or (self.peek().kind == "sym" and self.peek().spaced):
+        while self.peek().kind in ("word", "text", "sym"):
             content.append(self.next().value)
         return nodes.Text(" ".join(content))
 
@@ -310,13 +307,27 @@ class Atoms(Brackets):
             return nodes.Apply("binom", (self.argument(), self.argument()))
         if name in ("sum", "prod"):
             return self.big_operator(name)
-        if name in ("overline", "bar", "angle", "triangle", "widetilde", "tilde", "overarc"):
-            return nodes.Call(f"\\{name}", self.function_arguments())
+        if name in FIGURES:
+            label = self.label()
+            return nodes.Call(f"\\{name}", self.function_arguments() if label is None else (label,))
         if name in CURRENCIES:
             return nodes.Quantity(self.deeper(self.product), CURRENCIES[name])
         if name in _UNSUPPORTED:
             raise ParseError(f"\\{name} is not supported")
         return nodes.Symbol(f"\\{name}")
+
+    def label(self) -> Node | None:
+        """Read several letters in braces as one name, as in `a_{i j}`, `V_{\\max}` and `\\overline{AB}`; else None."""
+        if self.peek().kind in ("text", "word") or self.peek().value in ("max", "min"):
+            return nodes.Text(self.next().value)
+        end = self.position + 1
+        while self.at("{") and self.tokens[end].kind in ("sym", "word", "text", "fn"):
+            end += 1
+        letters = self.tokens[self.position + 1 : end]
+        if not letters or self.tokens[end].value != "}" or (len(letters) == 1 and letters[0].kind == "sym"):
+            return None
+        self.position = end + 1
+        return nodes.Text("".join(token.value for token in letters))
 
     def big_operator(self, name: str) -> Node:
         self.expect("_")
@@ -338,9 +349,6 @@ class Atoms(Brackets):
         if token.kind == "num" and not whole_number and len(token.value) > 1:
             self.tokens[self.position] = Token("num", token.value[1:])
             return decimal(token.value[0])
-        if token.kind == "word":
-            self.tokens[self.position] = Token("sym" if len(token.value) == 2 else "word", token.value[1:])
-            return nodes.Symbol(token.value[0])
         if token.kind == "sym" and token.value != "emptyset":
             self.next()
             return nodes.Symbol(token.value)
@@ -348,11 +356,3 @@ class Atoms(Brackets):
             self.next()
             return decimal(token.value)
         return ungroup(self.deeper(self.atom))
-
-
-def _is_product_of_letters(word: str) -> bool:
-    """True for `ab`, `xyz` and `GMm`. `AB`, `ABC` and `IV` are names; `no`, `dx` and longer words are words."""
-    if len(word) == 2:
-        return word.islower() and word not in _SHORT_WORDS and word[0] != "d"
-    is_mixed = len(word) <= 4 and not (word.islower() or word.isupper() or word.istitle())
-    return set(word) <= set("xyz") or word == "abc" or is_mixed

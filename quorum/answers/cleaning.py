@@ -155,8 +155,8 @@ def _strip_tail(text: str) -> str:
 # The letter of a choice before its value: `(D) 24`, `\textbf{(D)}\ 24`, `D) $300`
 
 _CHOICE = re.compile(
-    r"(?:\\(?:text|textbf|textrm|mathrm|mathbf|mbox|bf|rm)\s?\{\s{0,2}\(?[A-J]\)\s{0,2}\}"
-    r"|\([A-J]\)(?=\\|\s|~|\$)|[A-J][.):]\s)"
+    r"(?:\\(?:text|textbf|textrm|mathrm|mathbf|mbox|bf|rm)\s?\{\s{0,2}\(?[A-K]\)\s{0,2}\}"
+    r"|\([A-K]\)(?=\\|\s|~|\$)|[A-K][.):]\s)"
     r"(?:\\[ ,;:]|\\q?quad|~|:|\s){0,8}"
     r"(?=[-−]?[\d$.]|\\(?:d?frac|tfrac|sqrt|text|\$|pi|left))"
 )
@@ -170,6 +170,8 @@ _QUOTE_STARTS = frozenset(opening[0] for opening, _ in _QUOTES)
 _ARITHMETIC = re.compile(r"[-+*/^(×÷·−]|!(?!=)|\\(?:times|cdot|div|d?frac|sqrt|binom)\b")
 _TIMES = re.compile(r"(?<=\d)\s?x\s?(?=\d)")
 _FUNCTION_NAME = re.compile(r"\\(?!text|mbox|math|begin|end)[A-Za-z]+")
+_IN_BRACKETS = re.compile(r"\([^()]*\)|\{[^{}]*\}")
+_NEXT_ITEM = re.compile(r"(?<!\\)(?:;|,(?!\d{3}(?!\d)))|\\q?quad|\\\\|[，；、]")
 _MOST_LAYERS = 50
 
 
@@ -196,7 +198,7 @@ def tidy(answer: str) -> str | None:
 def split_choice(answer: str) -> tuple[str, str]:
     """The letter of a choice, written as `(D) `, and its value. The letter is empty if there is none before a value."""
     match = _CHOICE.match(answer)
-    return (f"({re.sub('[^A-J]', '', match[0])}) ", answer[match.end() :]) if match else ("", answer)
+    return (f"({re.sub('[^A-K]', '', match[0])}) ", answer[match.end() :]) if match else ("", answer)
 
 
 def _without_frame(answer: str) -> str:
@@ -238,7 +240,8 @@ def _result_of_arithmetic(answer: str) -> str:
     names = _TIMES.sub("*", _FUNCTION_NAME.sub("", left))
     computed = _ARITHMETIC.search(left) and not any(c.isalpha() for c in names)
     whole = left.count("{") == left.count("}") and left.count("(") == left.count(")")
-    return right if computed and whole and any(c.isdigit() for c in right) else answer
+    is_one = not _NEXT_ITEM.search(_IN_BRACKETS.sub("", left))  # unlike `2^3 = 8, 3^2 = 9`
+    return right if computed and whole and is_one and any(c.isdigit() for c in right) else answer
 
 
 _SPACE = r"(?:\s|\\[ ,;:!]|\\q?quad|~){0,4}"
@@ -266,6 +269,13 @@ _START = re.compile(r"\\text|[,;(]|\\forall|\b(?:for|where|with|given)\b")
 _SIGNS = re.compile(r"\\in\b|\\forall|\b(?:for|where|with|given|integers?|constants?|arbitrary)\b")
 _BRACKETED = re.compile(r"[(,](?:\s|\\[ ,;]){0,3}[a-z]\s?(?:\\[gln]e|[<>])")  # n^2 (n \ge 1)
 _INEQUALITY = re.compile(r"[<>]|\\[lg](?:eq?|t)\b|\\in\b")
+_SUCH_THAT = r"\s*(?:\\(?:mid|middle\s*\||vert)|[|:])\s*"
+_FAMILY = re.compile(  # \{5k | k \in \mathbb{Z}\} and \{x | x = 5k, k \in \mathbb{Z}\}
+    rf"(?:\\left)?\\\{{\s*(?:(?P<unknown>[a-z]|\\[a-z]+)(?:\s*\\in\s*\\mathbb\s*\{{?[RZ]\}}?)?"
+    rf"{_SUCH_THAT}(?P=unknown)\s*=(?P<named>[^=,]+),"
+    rf"|(?P<term>[^=,|:]+?){_SUCH_THAT})"
+    r"(?P<range>(?:\\[ ,;]|\s)*[a-z]\s*\\in\s*(?:\\math[a-z]+\s*)?\{?Z\}?)\s*(?:\\right)?\\\}"
+)
 _MOST_STARTS = 12
 _LONGEST = 400  # characters
 
@@ -276,6 +286,8 @@ def without_qualifier(cleaned: str) -> str:
     In a general solution, the integer gets the name `k`: `x = 2n, n ∈ ℤ` is `x = 2k`. An inequality keeps its range,
     because `x < 5, x ∈ ℤ` is not `x < 5`. So do cases, as in `1 for x > 0, 2 for x < 0`.
     """
+    if "{" in cleaned and len(cleaned) <= _LONGEST and (family := _FAMILY.fullmatch(cleaned)):
+        cleaned = f"x = {family['term'] or family['named']}, {family['range']}"
     if len(cleaned) > _LONGEST or not (_SIGNS.search(cleaned) or _BRACKETED.search(cleaned)):
         return cleaned
     for start in list(_START.finditer(cleaned))[:_MOST_STARTS]:

@@ -141,6 +141,8 @@ def _floor(value: Value) -> Value:
     if isinstance(value, fmpq):
         return fmpq(value.p // value.q)
     exact = _real(value).floor().unique_fmpz()
+    if exact is None and ctx.prec >= PRECISIONS[1] and _real(value).rad() < arb(2) ** (-ctx.prec // 2):
+        exact = _real(value).unique_fmpz()  # log_2(8) is 3, as far as any precision can tell
     if exact is None:
         raise Inaccurate("floor at a jump")
     return fmpq(exact)
@@ -161,7 +163,7 @@ def _binomial(upper: Value, lower: Value) -> Value:
             raise Unevaluable("negative binomial")
         if not 0 <= k <= n:
             return fmpq(0)
-        if n > 100_000 or min(k, n - k) > 2_000:
+        if min(k, n - k) * n.bit_length() > MAX_SUM_BITS:
             raise TooLarge("too large")
         return fmpq(fmpz.bin_uiui(n, k))
     if isinstance(lower, fmpq) and lower.q == 1 and 0 <= lower <= 100:
@@ -274,22 +276,26 @@ def ball_key(value: fmpq | acb) -> str:
     return _complex_key(value, as_fraction=True)
 
 
-def point_key(value: fmpq | acb) -> str:
-    """The canonical string of a function's value at a point. Like `ball_key`, but never recognizes fractions."""
-    return _complex_key(acb(arb(value)) if isinstance(value, fmpq) else value, as_fraction=False)
+def point_key(value: fmpq | acb, *, all_digits: bool = True) -> str:
+    """The canonical string of a function's value at a point. Like `ball_key`, but never recognizes fractions.
+
+    Args:
+        all_digits: keep every digit before the decimal point of a large value, which takes a higher precision.
+    """
+    return _complex_key(ball(value), as_fraction=False, all_digits=all_digits)
 
 
-def _complex_key(value: acb, *, as_fraction: bool) -> str:
+def _complex_key(value: acb, *, as_fraction: bool, all_digits: bool = True) -> str:
     if not value.is_finite():
         raise TooLarge("not finite")
-    real = _real_key(value.real, as_fraction=as_fraction)
+    real = _real_key(value.real, as_fraction=as_fraction, all_digits=all_digits)
     if value.imag == 0:
         return real
-    imaginary = _real_key(value.imag, as_fraction=as_fraction)
+    imaginary = _real_key(value.imag, as_fraction=as_fraction, all_digits=all_digits)
     return real if imaginary == "0" else f"{real}+{imaginary}i"
 
 
-def _real_key(value: arb, *, as_fraction: bool) -> str:
+def _real_key(value: arb, *, as_fraction: bool, all_digits: bool) -> str:
     if value == 0:
         return "0"
     if value.contains(0):
@@ -302,7 +308,7 @@ def _real_key(value: arb, *, as_fraction: bool) -> str:
     top = int(exponent) + mantissa.bit_length()
     if top > MAX_EXPONENT_BITS:
         raise TooLarge("too large")
-    bits = KEY_BITS + max(0, top)
+    bits = KEY_BITS + max(0, top) * all_digits
     if value.rel_accuracy_bits() < bits + SPARE_BITS and not value.is_exact():
         raise Inaccurate
     if as_fraction:

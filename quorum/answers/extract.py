@@ -1,6 +1,7 @@
 """The final answer of one text: of a solution, or of a reference that may be a whole solution."""
 
 import re
+from functools import lru_cache
 
 from quorum.answers.boxes import find_boxes
 from quorum.answers.equivalence import is_correct
@@ -46,6 +47,7 @@ def extract_answer(text: str, *, problem: str | None = None, last_number: bool =
     return read_sample(text, problem=problem, last_number=last_number).answer
 
 
+@lru_cache(maxsize=256)  # every sample of a problem has the same one
 def reference_answer(text: str | None) -> str | None:
     r"""The final answer of a reference: a whole solution (`... #### 18`, `\boxed{18}`), `# 18`, `["18"]` or `18`."""
     if text is not None and (wrapped := _WRAPPED.fullmatch(text.strip())):
@@ -74,6 +76,7 @@ def solves(text: str, *, problem: str, expected: str) -> bool:
         return True
     return (
         asked_base(problem) is None
+        and "\\boxed" not in text
         and len(text) <= 2 * len(expected) + 20
         and is_correct(text, problem=problem, expected=expected)
     )

@@ -9,12 +9,14 @@ from flint import fmpq
 from quorum.answers import nodes
 from quorum.answers.cleaning import clean, without_qualifier
 from quorum.answers.exact import ball_key
+from quorum.answers.lexer import Token, tokenize, without_text_commands
 from quorum.answers.literals import decimal, in_digits
+from quorum.answers.names import concluded, without_name
 from quorum.answers.nodes import Node, as_set, expand_plus_minus, is_name, matrix_value, variables
-from quorum.answers.notations import with_number
-from quorum.answers.numeric import is_infinite, scalar_key
+from quorum.answers.notations import in_symbols, with_number
+from quorum.answers.numeric import is_infinite, is_near, scalar_key
 from quorum.answers.parser import parse
-from quorum.answers.policy import ParseError, Policy, TooLarge, Unevaluable
+from quorum.answers.policy import ParseError, Policy, Unevaluable
 from quorum.answers.regions import REALS, Region, region_key, set_key
 from quorum.answers.relations import (
     equation_key,
@@ -26,6 +28,7 @@ from quorum.answers.relations import (
     solved_key,
 )
 from quorum.answers.units import moment_key, singular
+from quorum.answers.words import decide_letters, is_word
 
 _COORDINATES = frozenset("xyz")
 _LETTERS = frozenset("ABCDEFGHabcdfgh")  # may be a choice, `(c)` or `C`; not e, which is Euler's number
@@ -69,7 +72,19 @@ def node_key(node: Node, policy: Policy) -> str:
 
 def text_key(words: str) -> str:
     """The key of words, which ignores case and spacing."""
-    return "text:" + " ".join(words.casefold().split()).strip(" .")
+    return "text:" + _spelled(tokenize(words)).casefold()
+
+
+def _spelled(tokens: list[Token]) -> str:
+    """The tokens as one text, which has no spaces except between numbers, and no braces around a single token."""
+    kept: list[Token] = []
+    for token in tokens:
+        if token.value == "}" and len(kept) > 1 and kept[-2].value == "{":
+            del kept[-2]
+        else:
+            kept.append(token)
+    gaps = (" " * (a.kind == b.kind == "num") for a, b in zip(kept, [*kept[1:], Token("eof", "")], strict=False))
+    return "".join("".join(token.value.split()) + gap for token, gap in zip(kept, gaps, strict=True)).strip(".")
 
 
 def _quantity_key(value: Node, unit: str, policy: Policy) -> str:
@@ -141,7 +156,10 @@ def _list_key(items: tuple[Node, ...], joint: str, policy: Policy) -> str:
         return _region_key(region, policy)
     if (named := _named_key(items, policy)) is not None:
         return named
-    values = [pair[1] if (pair := _name_and_value(item)) else item for item in items]
+    values, name = [], None
+    for item in items:  # a name holds for the values after it: `(b, a) = (1, 2), (3, 4)`
+        name, value = _name_and_value(item) or (name, item)
+        values.append((name and _in_order_of_names(name, value)) or value)
     signs = [sign for value in values for sign in expand_plus_minus(value)]
     units = {singular(sign.unit) for sign in signs if isinstance(sign, nodes.Quantity)}
     keys = [_item_key(sign, policy, keep_unit=len(units) > 1) for sign in signs]
@@ -224,6 +242,8 @@ def _relation_key(operators: tuple[str, ...], operands: tuple[Node, ...], policy
         cut = operators.index("approx")
         if cut == 0 and is_name(operands[0]):
             return _relation_key(operators[1:], operands[1:], policy)
+        if not any(map(variables, operands[cut : cut + 2])) and not is_near(*operands[cut : cut + 2]):
+            raise Unevaluable("a false approximation")
         return _relation_key(operators[:cut], operands[: cut + 1], policy)
     if set(operators) == {"="} or (operators == ("equiv",) and is_name(operands[0])):
         return _equation_key(operands, policy)
@@ -241,7 +261,9 @@ def _equation_key(operands: tuple[Node, ...], policy: Policy) -> str:
     """
     left, right = operands[0], operands[-1]
     if len(operands) > 2:
-        return node_key(right, policy)
+        return _chain_key(operands, policy)
+    if (ordered := _in_order_of_names(left, right)) is not None:
+        return node_key(ordered, policy)
     if isinstance(left, nodes.Symbol) and is_name(left) and not variables(right):
         return node_key(right, policy)
     solved = solved_key(left, right, policy)
@@ -260,6 +282,37 @@ def _equation_key(operands: tuple[Node, ...], policy: Policy) -> str:
     return equation_key(left, right)
 
 
+def _chain_key(operands: tuple[Node, ...], policy: Policy) -> str:
+    """The key of `a = b = c`: the last member, if the others name it, calculate it or equal it.
+
+    `x/2 = y/3 = z` is a line, and `x = 5/2 = 2` is false, so neither is its last member.
+    """
+    last = operands[-1]
+    key = node_key(last, policy)
+    steps = [step for step in operands[:-1] if not is_name(step)]
+    if variables(last):
+        if (steps or not is_name(last)) and node_key(steps[-1] if steps else last, policy) == key:
+            return key
+        return relation_key(nodes.Relation(("=",) * (len(operands) - 1), operands), policy)
+    constants = [step for step in steps if not variables(step)]
+    calculations = [step for step in constants if not isinstance(step, nodes.Number)]
+    if calculations and not any(node_key(step, policy) == key or is_near(step, last) for step in calculations):
+        raise Unevaluable("no step gives the result")
+    if len(steps) == len(operands) - 1 and not constants:
+        return relation_key(nodes.Relation(("=",) * len(steps), operands), policy)
+    return key
+
+
+def _in_order_of_names(names: Node, values: Node) -> Node | None:
+    """The tuple of `(p, r, q) = (3, 2, 7)` in the order of its names, as that of `p=3, q=7, r=2` is; else None."""
+    if not (isinstance(names, nodes.Sequence) and isinstance(values, nodes.Sequence) and is_name(names)):
+        return None
+    if values.kind != "tuple" or len(values.items) != len(names.items):
+        return None
+    pairs = sorted(zip(names.items, values.items, strict=True), key=lambda pair: repr(pair[0]))
+    return nodes.Sequence("tuple", tuple(value for _, value in pairs))
+
+
 MAX_PARSED = 4_000  # characters; longer answers are not parsed
 
 _INTEGER = re.compile(r"-?[0-9]{1,18}")
@@ -269,25 +322,17 @@ _FRACTION = re.compile(r"(-?)(?:\\[dtc]?frac\{(-?[0-9]{1,18})\}\{([0-9]{1,18})\}
 _CHOICE = re.compile(r"(?:(?:option|choice|answer)\s*:?\s*\(?([A-Ha-h])\)?|([A-Ha-h])\)):?", re.IGNORECASE)
 _WRAPPED = re.compile(r"\\(?:text|textbf|textit|mbox|textrm|textnormal)\s*\{([^{}]*)\}")
 _BASED = re.compile(r"\(?([0-9A-Z]{1,200})\)?_\{?(1[1-9]|2[0-9]|3[0-6])\}?")
-_PHRASES = {
-    "all real numbers": r"\mathbb{R}",
-    "all reals": r"\mathbb{R}",
-    "the set of all real numbers": r"\mathbb{R}",
-    "empty set": r"\emptyset",
-    "the empty set": r"\emptyset",
-}
+_RAISED = r"\s*+\^?\s*+\{?\s*+(?:\\(?:text\w*|mathrm|rm)\s*+\{?\s*+)?"
+_ORDINAL = re.compile(  # 9th, 3^{\text{rd}} term
+    rf"(?:the\s)?(?:(\d*1){_RAISED}st|(\d*2){_RAISED}nd|(\d*3){_RAISED}rd|(\d*(?:[04-9]|1\d)){_RAISED}th)[\s}}]*+"
+    r"(?:(?<=\W)(?:\\text\s*\{\s*)?[a-z]{3,12}\}?)?"
+)
 _LABELLED = re.compile(
-    r"(?:\\text(?:bf)?\{\s*)?\(([A-J])\)\s*\}?(?:\\ |\\quad|~|\s)\s*(?=[^\s+\-*/=<>,;)^_]|-[\d.$\\])"
-    r"|[A-J][.)]\s+(?=-?[\d$.]|\\(?:d?frac|sqrt|pi)\b)"
+    r"(?:\\text(?:bf)?\{\s*)?\(([A-K])\)\s*\}?(?:\\ |\\quad|~|\s)\s*(?=[^\s+\-*/=<>,;)^_]|-[\d.$\\])"
+    r"|[A-K][.)]\s+(?=-?[\d$.]|\\(?:d?frac|sqrt|pi)\b)"
 )
-_LABEL_STARTS = frozenset("(\\ABCDEFGHIJ")
-_FONT = re.compile(
-    r"\\(?:text|textbf|textit|textrm|mbox|mathrm|mathbf|mathit|operatorname|left|right|emph)\b|[{}]|\\[ ,;:!]|~"
-)
+_LABEL_STARTS = frozenset("(\\ABCDEFGHIJK")
 _INTEGRAL = re.compile(r"\\int|Integral\(")  # the second is SymPy's
-_WORD = re.compile(
-    r"(?<![\\A-Za-z])(?!(?:frac|sqrt|left|right|cdot|sin|cos|tan|cot|sec|csc|log|exp|max|min|gcd|lcm|theta|alpha|beta)\b)[A-Za-z]{3,}|[^\x00-\x7f]{2}"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -313,23 +358,37 @@ def canonical(text: str, policy: Policy) -> Canonical:
 @lru_cache(maxsize=4_096)
 def _canonical(text: str, policy: Policy) -> Canonical:
     cleaned = clean(text)
+    if "=" in cleaned:
+        cleaned = clean(without_name(without_qualifier(cleaned)))
     if wrapped := _WRAPPED.fullmatch(cleaned):
         cleaned = clean(wrapped[1])
     cleaned = without_qualifier(with_number(in_digits(cleaned)))
+    if len(cleaned) < 40 and (ordinal := _ORDINAL.fullmatch(cleaned)):
+        cleaned = ordinal[1] or ordinal[2] or ordinal[3] or ordinal[4]
     simple = _simple_number(cleaned) if policy.significant_digits is None else None
     if simple is not None:
         return Canonical(simple, True)
-    cleaned = _PHRASES.get(cleaned.casefold(), cleaned)
+    cleaned = in_symbols(cleaned)
     if (surface := _surface_key(cleaned)) is not None:
         return Canonical(surface, True)
     if cleaned[:1] in _LABEL_STARTS:
         cleaned = _LABELLED.sub("", cleaned, count=1)
+    if (key := _parsed_key(cleaned, policy)) is not None:
+        return Canonical(key, True)
+    if (
+        (result := concluded(cleaned))
+        and (key := _parsed_key(clean(without_name(result)), policy))
+        and "text:" not in key
+    ):
+        return Canonical(key, True)
+    return _as_text(cleaned)
+
+
+def _parsed_key(cleaned: str, policy: Policy) -> str | None:
     try:
-        return Canonical(node_key(parse(cleaned), policy), True)
-    except TooLarge:
-        return Canonical(_own_text(cleaned), False)
+        return node_key(parse(cleaned), policy)
     except (ParseError, Unevaluable):
-        return _as_words(cleaned)
+        return None
 
 
 def _surface_key(cleaned: str) -> str | None:
@@ -359,11 +418,13 @@ def _simple_number(cleaned: str) -> str | None:
     return None
 
 
-def _as_words(cleaned: str) -> Canonical:
+def _as_text(cleaned: str) -> Canonical:
     """The form of an answer outside the grammar. Words are compared as text; mathematics is undecided."""
-    if _WORD.search(_FONT.sub(" ", cleaned)) and not _INTEGRAL.search(cleaned):
-        return Canonical(text_key(_FONT.sub(" ", cleaned)), True)
-    return Canonical(_own_text(cleaned), False)
+    tokens = decide_letters(tokenize(without_text_commands(cleaned)))
+    words = [token.value for token in tokens if token.kind in ("word", "text")]
+    has_words = any(is_word(word) or not word.isascii() for word in words)
+    spelled = _spelled(tokens)
+    return Canonical("text:" + (spelled.casefold() if words else spelled), has_words and not _INTEGRAL.search(cleaned))
 
 
 def _canonical_of_long(text: str, policy: Policy) -> Canonical:
@@ -372,8 +433,4 @@ def _canonical_of_long(text: str, policy: Policy) -> Canonical:
     digits = cleaned.replace(",", "")
     if _LONG_NUMBER.fullmatch(digits) and policy.significant_digits is None:
         return Canonical(ball_key(decimal(digits).value), True)
-    return Canonical(_own_text(cleaned), False)
-
-
-def _own_text(cleaned: str) -> str:
-    return "own:" + " ".join(cleaned.split())
+    return Canonical("text:" + " ".join(cleaned.split()), False)

@@ -50,15 +50,19 @@ _WORDS |= dict.fromkeys(("或", "或者", "または", "또는", "или", "аб
 _WORDS |= dict.fromkeys(("和", "及", "と", "및", "와", "과", "и", "і", "und", "et", "και", "و", "और"), "and")
 
 _NUMBER_SETS = {"R": "reals", "Z": "integers", "Q": "rationals", "N": "naturals", "C": "complexes"}
-UNIT_LETTERS = frozenset("mgsLhNJWVAK")  # units only after a space and at the end of the answer, as in `5 m`
+UNIT_LETTERS = frozenset("mgsLhNJWVAK")  # more often variables; words.py decides
+_TEXT = re.compile(r"\\(?:text(?:bf|it|rm|normal|sf|up)?|mbox|emph)\s*\{([^{}]*)\}")
 _UNIT = re.compile(r"[A-Za-z]+\s*/\s*[A-Za-z]+|[mgsLhNJWVAK]")
 
 _TOKEN = re.compile(
     r"""(?P<space>\s+|~)
     | (?P<hex>0[xX][0-9A-Fa-f]{1,1000}(?![0-9A-Za-z]))
     | (?P<num>(?:\d+\.\d*|\.\d+)[eE][-+]?\d+(?![A-Za-z])|\d+[eE](?:\d+|[-+]\d{2,})(?![A-Za-z])
+        |1[eE][-+]\d(?![A-Za-z.])|\d+E[-+]\d(?![A-Za-z.])
         |\d+(?:,\d{3})*(?:\.\d+|\.(?![.\d]))?|\.\d+)
     | (?P<env>\\(?:begin|end)\s*\{[A-Za-z*]+\})
+    | (?P<derivative>\\[dt]?frac\s*\{\s*(?:d|\\mathrm\{d\})\s*(?:\^\s*\{?\s*\d\s*\}?\s*)?(?:\\[a-z]+|[A-Za-z])?\s*\}
+        \s*\{\s*(?:d|\\mathrm\{d\})\s*(?:\\[a-z]+|[A-Za-z])\s*(?:\^\s*\{?\s*\d\s*\}?\s*)?\}|d\s*[A-Za-z]\s*/\s*d\s*[a-z]\b)
     | (?P<cmd>\\[A-Za-z]+)
     | (?P<row>\\\\(?:\s*\[-?[\d.]+\s*(?:pt|em|ex|mm|cm)\])?|\\cr\b|\\newline\b)
     | (?P<escaped>\\[^A-Za-z0-9])
@@ -66,6 +70,7 @@ _TOKEN = re.compile(
         | (?:[A-Za-z]*[^\x00-\x7f\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af])+[A-Za-z]*)
     | (?P<word>[A-Za-z]+)
     | (?P<op><=|>=|!=|==|=<|=>|\.\.\.|\*\*|->|[-+*/^_=<>()\[\]{}|,;:!'%&?@#"`])
+    | (?P<unknown>[\s\S])
     """,
     re.VERBOSE | re.ASCII,
 )
@@ -75,7 +80,7 @@ _THOUSANDS = re.compile(r"[1-9]\d{0,2}(?:,\d{3})+")
 
 
 class Token(NamedTuple):
-    """A token of kind num, sym, word, fn, cmd, text, op, begin, end, row or eof."""
+    """A token of kind num, sym, word, fn, operator, cmd, text, op, begin, end, row, unknown or eof."""
 
     kind: str
     value: str
@@ -83,17 +88,12 @@ class Token(NamedTuple):
 
 
 def tokenize(text: str) -> list[Token]:
-    """Split cleaned text into tokens.
-
-    Raises:
-        ParseError: a character or command that no answer contains.
-    """
+    """Split cleaned text into tokens. What no answer contains is a token of kind "unknown", which no rule accepts."""
     tokens: list[Token] = []
     position, spaced, depth = 0, False, 0
     while position < len(text):
         match = _TOKEN.match(text, position)
-        if match is None:
-            raise ParseError(f"unexpected {text[position]!r}")
+        assert match is not None, "the last alternative matches any character"
         kind, value = match.lastgroup or "", match[0]
         end = match.end()
         if kind == "space" or (kind == "escaped" and value[1] in " ,;:!>"):
@@ -118,8 +118,10 @@ def tokenize(text: str) -> list[Token]:
             tokens.append(Token(value[1 : 6 if value[1] == "b" else 4].rstrip(), name, spaced))
         elif kind == "escaped":
             tokens.append(_escaped(value, spaced))
-        elif kind == "row":
-            tokens.append(Token("row", value, spaced))
+        elif kind in ("row", "unknown"):
+            tokens.append(Token(kind, value, spaced))
+        elif kind == "derivative":
+            tokens.append(Token("operator", re.sub(r"\\[dt]?frac|\\mathrm|\W", "", value), spaced))
         else:
             value = {"==": "=", "=<": "<=", "=>": ">=", "**": "^", "->": "to"}.get(value, value)
             depth += (value in "([" or (value == "{" and not _is_argument(tokens))) - (value in ")]" and depth > 0)
@@ -146,7 +148,8 @@ def _number(text: str, start: int, end: int, depth: int) -> tuple[str, int]:
         if run is not None:
             if depth == 0 and re.fullmatch(r"0,\d{3}", run[0]):
                 return run[0].replace(",", "."), run.end()
-            if depth > 0 or not _THOUSANDS.fullmatch(run[0]):
+            is_item = start > 1 and text[start - 1] == "," and text[start - 2].isdigit()
+            if depth > 0 or is_item or not _THOUSANDS.fullmatch(run[0]):
                 first = re.match(r"\d+", value)
                 assert first is not None
                 return first[0], start + first.end()
@@ -161,8 +164,13 @@ def _command(text: str, name: str, end: int, spaced: bool, tokens: list[Token]) 
         content, end = braced(text, end)
         if name == "mathbb":
             tokens.append(Token("sym", _NUMBER_SETS.get(content.strip(), content.strip()), spaced))
+        elif name == "operatorname" and (called := content.replace(" ", "")) not in FUNCTIONS:
+            known = _ALIASES.get(called)
+            tokens.append(Token("fn" if known else "operator", known or called, spaced))
         else:
             _text(content, spaced, tokens, is_font=not name.startswith(("text", "mbox", "hbox", "emph")))
+    elif name in ("left", "right") and text[end : end + 2].strip().startswith("."):
+        end = text.index(".", end) + 1  # an invisible bracket
     elif name in ("hspace", "vspace", "phantom", "hphantom", "label", "tag"):
         _, end = braced(text, end)
     elif name in _OPERATORS:
@@ -196,7 +204,7 @@ def _letters(run: str, spaced: bool, tokens: list[Token]) -> None:
 def _other_script(run: str, spaced: bool) -> Token:
     """The token for a word with letters outside ASCII: a connective, or text such as the unit in `24 км` and `24元`."""
     if not any(c.isalpha() for c in run):
-        raise ParseError(f"unexpected {run!r}")
+        return Token("unknown", run, spaced)
     word = run.casefold()
     return Token("op", _WORDS[word], spaced) if word in _WORDS else Token("text", run, spaced)
 
@@ -205,12 +213,16 @@ def _text(content: str, spaced: bool, tokens: list[Token], *, is_font: bool) -> 
     """Add the tokens for `\\text{...}`: a connective, an upright number or letter, or words."""
     stripped = content.strip().strip("$").strip()
     bare = stripped.strip("()., ")
+    if is_font and re.fullmatch("[A-Z ]+", stripped):
+        stripped = stripped.replace(" ", "")  # \overrightarrow{A B}
     if bare.lower() in _WORDS:
         tokens.append(Token("op", _WORDS[bare.lower()], True))
     elif is_font and tokens and tokens[-1].value == "in" and stripped in _NUMBER_SETS:
         tokens.append(Token("sym", _NUMBER_SETS[stripped], spaced))  # k \in \mathbf{Z}
     elif is_font and tokens and tokens[-1].kind == "num" and _UNIT.match(stripped):
         tokens.append(Token("text", stripped, spaced))  # 20\,\mathrm{m/s}
+    elif stripped.count("{") > MAX_DEPTH:
+        tokens.append(Token("unknown", stripped, spaced))
     elif is_font and not re.search(r"[A-Za-z]{2}", re.sub(r"\\[A-Za-z]+", "", stripped)):
         tokens.extend(tokenize(stripped))  # \mathbf{x}, \mathrm{e}, \mathbb{R}, \vec{v}
     elif not is_font and len(bare) == 1 and bare in UNIT_LETTERS and _follows_number(tokens):
@@ -236,14 +248,19 @@ def _escaped(value: str, spaced: bool) -> Token:
         return Token("cmd", "$", spaced)
     if value in (r"\|", r"\&", r"\#", r"\_"):
         return Token("op", value[1], spaced)
-    raise ParseError(f"unexpected {value!r}")
+    return Token("unknown", value, spaced)
+
+
+def without_text_commands(text: str) -> str:
+    r"""Write `\text{ is }` as plain words."""
+    return _TEXT.sub(r" \1 ", text)
 
 
 def braced(text: str, start: int) -> tuple[str, int]:
     """Read the braces that open at `start`, or else the next character or command.
 
     Returns:
-        The content, and the position after it.
+        The content, and the position after it. Braces that never close reach to the end, and stay in the content.
     """
     while start < len(text) and text[start].isspace():
         start += 1
@@ -262,7 +279,7 @@ def braced(text: str, start: int) -> tuple[str, int]:
             depth -= 1
             if depth == 0:
                 return text[start + 1 : position], position + 1
-    raise ParseError("a brace is not closed")
+    return text[start:], len(text)
 
 
 MAX_DEPTH = 60

@@ -28,7 +28,7 @@ _WORD = re.compile(r"(?<!\S)[A-Za-z']{2,30}(?=[\s.,;:!?]|\Z)")
 _MAX_TAG_WORDS = 5  # in a tag; more are a solution
 # A whole reply that is a choice (`C`, `(C)`, `C. Paris`) or a verdict
 _SHORT_REPLY = re.compile(
-    r"[*_$]{0,3}(?:\(?[A-J]\)?|(?:\([A-J]\)|[A-J][.)])(?:\s(?:[^\W\d]|['-]){1,30}){1,5}|(?i:yes|no|true|false))[.:*_$]{0,4}"
+    r"[*_$]{0,3}(?:\(?[A-K]\)?|(?:\([A-K]\)|[A-K][.)])(?:\s(?:[^\W\d]|['-]){1,30}){1,5}|(?i:yes|no|true|false))[.:*_$]{0,4}"
 )
 
 

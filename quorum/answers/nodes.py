@@ -229,6 +229,27 @@ def is_complex(node: Node) -> bool:
     return any(isinstance(part, nodes.Symbol) and part.name in ("i", "I") for part in walk(node))
 
 
+def is_stepwise(node: Node) -> bool:
+    """Whether an expression is meant for integers or jumps there: `floor(n/2)`, `gcd(m, n)`, `(-1)^n`, `cos(n pi)`."""
+    indices = {part.index for part in walk(node) if isinstance(part, nodes.BigOperator)}
+    for part in walk(node):
+        match part:
+            case nodes.Apply(function="floor" | "ceil" | "gcd" | "lcm") if variables(part) - indices:
+                return True
+            case nodes.Binary(operator="^", left=base, right=exponent) if _is_negated(base):
+                if variables(exponent) - indices:
+                    return True
+            case nodes.Apply(function="sin" | "cos", arguments=(nodes.Binary(operator="*") as angle,)):
+                if nodes.Symbol("pi") in (angle.left, angle.right) and variables(angle) - indices in ({"n"}, {"k"}):
+                    return True
+    return False
+
+
+def _is_negated(node: Node) -> bool:
+    node = ungroup(node)
+    return _is_negated(node.left) if isinstance(node, Binary) and node.operator in "*/" else isinstance(node, Negative)
+
+
 def is_antiderivative(node: Node) -> bool:
     """Whether the node is a function of one variable plus a free constant: `x^2 + C`, but not `A + B + C`."""
     if not isinstance(node, nodes.Binary) or node.operator not in "+-":
@@ -263,6 +284,10 @@ def is_name(node: Node) -> bool:
             return name not in _CONSTANTS
         case nodes.Subscript() | nodes.Text():
             return True
+        case nodes.Call(name=name, arguments=(nodes.Binary(operator="+" | "-"),)) if name.islower() and is_product(
+            node
+        ):
+            return False  # x(x+1)
         case nodes.Call(arguments=arguments):
             return all(
                 isinstance(argument, nodes.Symbol | nodes.Number | nodes.Binary | nodes.Text) for argument in arguments

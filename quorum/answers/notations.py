@@ -1,7 +1,9 @@
-"""How the problem and its solution write numbers: in another base, or with a decimal comma."""
+"""Other ways to write numbers and sets: in another base, with a decimal comma, in words."""
 
 import re
 from functools import lru_cache
+
+from quorum.answers.lexer import without_text_commands
 
 _NAMES = {"binary": 2, "ternary": 3, "octal": 8, "decimal": 10, "duodecimal": 12, "hexadecimal": 16, "hex": 16}
 _WORDS = {
@@ -12,12 +14,27 @@ _BASE = (
     rf"(?:(?P<name>{'|'.join(_NAMES)})\b"
     rf"|base[\s~}}-]{{0,3}}(?:\\?\$|\\\()?\s?\{{?(?P<base>\d{{1,2}}(?!\d)|(?:{'|'.join(_WORDS)})\b))"
 )
+# "in base 5", "as a binary number", "the octal form", but not "the base 12 cm" or "the binary operation"
+_NUMERAL = r"[\s$}\\)-]{1,4}(?:representation|number system|form|equivalent|notation|expansion|system|numeral|value)"
 _ASKED = re.compile(
-    rf"\b(?:as an?\s|(?:in|to|into|using|its|the)\s(?:its\s|the\s)?(?!\w+\s(?:number|digit|integer)s?\b)){_BASE}",
+    rf"\b(?:as\san?\s(?=\S{{1,12}}(?:\s\S{{1,10}})?\s(?:number|integer|numeral|string|fraction))"
+    r"|(?:in|to|into|using)\s"
+    rf"|(?:its|the|an?)\s(?=(?:base\W{{1,4}})?\w{{1,12}}{_NUMERAL})){_BASE}"
+    r"(?!\s(?:operation|tree|search|string|sequence|relation|digits|star|[ckm]?m\b|inch|feet|units))",
     re.IGNORECASE,
 )
+# The sentence that names the base must ask for the result in it, and not only describe what is given.
+_WANTS = re.compile(
+    r"\b(?:express|write|give|convert|change|enter|leave|state|rewrite|represent|answer|add|subtract|multiply|divide)\b"
+    r"|\b(?:what|how|find|compute|calculate|evaluate|determine|express)",
+    re.IGNORECASE,
+)
+_GIVEN = re.compile(r"\b(?:when|whose|that|which|if|such|is written|are written)\b", re.IGNORECASE)
+_SENTENCE_END = re.compile(r"[.?!]\s")
 _COUNTS = re.compile(
-    r"\bhow many\b|\b(?:sum|number) of (?:the |its )?(?:\w+ )?(?:digits|ones|zeros|zeroes|bits|[01]s)\b", re.IGNORECASE
+    r"\b(?:first|last|units|this)(?: \w+)? digits?\b|\bhow many\b"
+    r"|\b(?:sum|number) of (?:the |its )?(?:\w+ )?(?:digits|ones|zeros|zeroes|bits|[01]s)\b",
+    re.IGNORECASE,
 )
 _DIGITS = re.compile(r"-?[0-9A-Fa-f]{1,200}(?:\.[0-9A-Fa-f]{1,200})?")
 _FRAME = re.compile(r"[\s$]|\\(?:text|mathrm|mathbf|mathtt|texttt|textbf)\s?\{([0-9A-Fa-f.]+)\}")
@@ -41,9 +58,15 @@ def asked_base(problem: str) -> int | None:
     """
     if not any(name in problem.lower() for name in ("base", "binary", "ternary", "octal", "hex")):
         return None
-    if _COUNTS.search(problem):
-        return None
-    asked = [_number(found) for found in _ASKED.finditer(problem)]
+    asked = []
+    for sentence in _SENTENCE_END.split(problem):
+        if _COUNTS.search(sentence):
+            asked.append(10)
+        for found in _ASKED.finditer(sentence):
+            wants = list(_WANTS.finditer(sentence, 0, found.start() if found.start() > 10 else len(sentence)))
+            is_given = bool(wants) and _GIVEN.search(sentence, wants[-1].end(), found.start()) is not None
+            if wants and not is_given and (not _COUNTS.search(sentence) or "answer" in sentence[: found.start()]):
+                asked.append(_number(found))
     return asked[-1] if asked and 2 <= asked[-1] <= 36 and asked[-1] != 10 else None
 
 
@@ -76,13 +99,46 @@ def _number(found: re.Match[str]) -> int:
     return int(base) if base.isdigit() else _WORDS[base]
 
 
+_REALS = re.compile(
+    r"(?:(?:for )?(?:all|any|every) |(?:the )?set of (?:all )?|[a-z] (?:is|can be) (?:any|an?) |the )?"
+    r"(?P<sign>positive |negative |non-?negative |non-?positive |non-?zero )?"
+    r"(?:real(?: numbers?| values?|s)?|\\mathbb ?\{?R\}?)"
+    r"(?: (?:of )?[a-z]\b)?,?"
+    r"(?: (?:(?:except(?: for)?|other than|excluding|but(?: not)?|apart from|not equal to) (?P<except>.+)"
+    r"|(?P<bound>greater|larger|more|less|smaller) than (?P<equal>or equal to )?(?P<end>.+)))?",
+    re.IGNORECASE,
+)
+_SIGNS = {
+    "": r"\mathbb{R}", "positive": r"(0,\infty)", "negative": r"(-\infty,0)", "nonnegative": r"[0,\infty)",
+    "nonpositive": r"(-\infty,0]", "nonzero": r"\mathbb{R}\setminus\{0\}",
+}  # fmt: skip
+
+
+def in_symbols(cleaned: str) -> str:
+    """Write a set in words with symbols: "all real numbers except 3", "the empty set". Other text stays as it is."""
+    if cleaned.casefold() in ("empty set", "the empty set"):
+        return r"\emptyset"
+    if "eal" not in cleaned and "except" not in cleaned:
+        return cleaned
+    found = _REALS.fullmatch(" ".join(without_text_commands(cleaned).replace("\\ ", " ").split()))
+    if found is None or found[0].lower() == "real":
+        return cleaned
+    reals = _SIGNS[(found["sign"] or "").lower().replace("-", "").strip()]
+    if found["bound"]:
+        is_above, is_closed = found["bound"].lower() not in ("less", "smaller"), bool(found["equal"])
+        half = rf"{'(['[is_closed]}{found['end']},\infty)" if is_above else rf"(-\infty,{found['end']}{')]'[is_closed]}"
+        return rf"{reals}\cap{half}"
+    return rf"{reals}\setminus\{{{re.sub(r'[a-z] ?=', '', found['except'])}\}}" if found["except"] else reals
+
+
 # Words that only English has, and words of languages with a decimal comma. Single letters may be variables.
 _ENGLISH = re.compile(
     r"\b(?:the|and|are|has|have|with|she|they|there|this|that|each|from|costs?|you|many|which|therefore|answer)\b",
     re.IGNORECASE,
 )
 _COMMA_LANGUAGES = re.compile(
-    r"\b(?:der|das|für|mit|hat|haben|wir|sie|kostet|zahlt|insgesamt|euros?|donc|coûte|pour|avec|elle|des|quindi|della|cuesta|tiene|para|con|ist|sind|und|beträgt|antwort|ergebnis|le|les|est|et|une?|sont|réponse|el|los|es|una|respuesta"
+    r"(?<!\\)\b(?:der|das|für|mit|hat|haben|wir|sie|kostet|"
+    r"zahlt|insgesamt|euros?|donc|coûte|pour|avec|elle|des|quindi|della|cuesta|tiene|para|con|ist|sind|und|beträgt|antwort|ergebnis|le|les|est|et|une?|sont|réponse|el|los|es|una|respuesta"
     r"|resultado|il|è|sono|di|risposta|risultato|os|são|é|um|uma|resposta|de|het|een|zijn|antwoord|resultaat|jest|wynosi"
     r"|wynik|się|odpowiedź|är|och|er|og|svar|ja|vastaus|este|și|sunt|je|jsou|jawaban|adalah|yang|bir|ve|cevap|là|của)\b",
     re.IGNORECASE,

@@ -215,10 +215,13 @@ _HOLDS_VALUE = re.compile(
 )
 _MINUS_BEFORE = re.compile(r"(?<![\w)])(?<![\d)]\s)[-−]")
 _LAST_EQUALS = re.compile(r".*(?<![<>!:=])=(?![=>])", re.DOTALL)
+_UNKNOWN = r"[A-Za-z](?:_\w|_\{\w{1,3}\})?\s*&?=[^=<>,]{1,60}?"
+_GAP = r"(?:[\s,;，&]|\\[ ,;\\]|\\q?quad|\\text\{\s?(?:and|or|或|和|且)\s?\}|\b(?:or|and)\b)"
 _SOLUTIONS = re.compile(  # x=2 or x=7
-    r"\s*[A-Za-z](?:_\w)?\s?=[^=<>,]{1,40}(?:(?:,|\b(?:or|and)\b)[^=<>A-Za-z]{0,8}[A-Za-z](?:_\w)?\s?=[^=<>,]{1,40}){1,5}"
+    rf"\s*(?:\\begin\{{cases\}}\s*)?{_UNKNOWN}(?:(?![\s&]){_GAP}{{1,12}}+{_UNKNOWN}){{1,5}}[\s.,]*(?:\\end\{{cases\}}\s*)?"
 )
 _ENVIRONMENT = re.compile(r"\\(?:begin|end)\{(?:align|equation|gather|aligned|eqnarray)\*?\}")
+_MAX_SOLUTIONS = 300  # characters
 _MOST_BARE = 2500  # maximum number of formulas without delimiters to read per text
 _LONGEST_BARE = (600, 120)  # maximum length of such a formula: for the first 500 in a text, and for the rest
 
@@ -293,7 +296,7 @@ def _segment(text: str, opening: re.Match[str], longest_bare: int) -> Found | No
 
 def _right_side(content: str) -> str:
     """The part after the last `=`, unless it is zero (`x - 2y = 0` is an equation) or one of several solutions."""
-    if _SOLUTIONS.fullmatch(content):
+    if len(content) <= _MAX_SOLUTIONS and content.count("=") > 1 and _SOLUTIONS.fullmatch(content):
         return content.strip()
     equals = _LAST_EQUALS.match(content)
     right = content[equals.end() :] if equals else content

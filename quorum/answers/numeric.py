@@ -4,6 +4,8 @@ An expression with variables is evaluated at fixed points that depend only on th
 agree at all points to 60 digits are the same function (Schwartz-Zippel lemma). Undefined functions (`f(x)`, `a_n`) get
 values hashed from their arguments' values, so `f(x+1)` equals `f(1+x)` and nothing else.
 
+Expressions such as `floor(n/2)` and `(-1)^n` have points of their own, at which INTEGER_LETTERS are positive integers.
+
 An odd root of a negative number is the negative real root. Where an expression has no real value, it counts as
 undefined, so `\sqrt{1/n}` equals `1/\sqrt{n}` but `\sqrt{x^2}` differs from `x`.
 """
@@ -20,6 +22,7 @@ from quorum.answers import nodes
 from quorum.answers.exact import (
     ANGLES,
     FUNCTIONS,
+    KEY_BITS,
     PRECISIONS,
     Value,
     add,
@@ -35,12 +38,16 @@ from quorum.answers.exact import (
     subtract,
 )
 from quorum.answers.literals import unrounded
-from quorum.answers.nodes import Node, is_antiderivative, is_complex, variables
-from quorum.answers.policy import Policy, TooLarge, Unevaluable
+from quorum.answers.nodes import Node, is_antiderivative, is_complex, is_stepwise, variables, walk
+from quorum.answers.policy import Inaccurate, Policy, TooLarge, Unevaluable
 
 MAX_TERMS = 2_000
 _SCALES = (1, 1, 1, 1, 3, 10, 10, 30, 100, 300)
 NUM_POINTS = 3 + len(_SCALES)
+INTEGER_LETTERS = "nmkNMKpq"
+_NUM_SMALL = 37  # a prime; at this many points, each of those letters takes every value from 1 to it
+_LARGE = (60, 100, 200, 400, 10**3, 3 * 10**3, 10**4, 10**5, 10**6, 10**9, 10**12)
+_STEP_POINTS = range(NUM_POINTS, NUM_POINTS + _NUM_SMALL + len(_LARGE))
 _BINARY: dict[str, Callable[[Value, Value], Value]] = {
     "+": add,
     "-": subtract,
@@ -153,21 +160,26 @@ def _symbol(name: str, point: Point) -> Value:
 
 
 @lru_cache(maxsize=16_384)
-def _variable(name: str, number: int) -> acb:
+def _variable(name: str, number: int) -> Value:
     """The fixed value of a variable at a point, chosen to reveal where functions bend or jump.
 
     At the first three points all variables have the same sign. At the others, signs differ and sizes follow the point's
-    scale. Some values are integers. All are exact, whatever the caller's precision, since they are kept.
+    scale. Only _STEP_POINTS have integers, since factorials have poles there. All values are exact, whatever the
+    caller's precision, since they are kept.
     """
     digest = hashlib.sha256(f"{number}:{name}".encode()).digest()
+    drawn, step = int.from_bytes(digest[:8], "big"), number - NUM_POINTS
+    if step >= 0 and len(name) == 1 and name in INTEGER_LETTERS:
+        if step >= _NUM_SMALL:
+            return fmpq(_LARGE[step - _NUM_SMALL] + drawn % _LARGE[step - _NUM_SMALL])
+        place = INTEGER_LETTERS.index(name)
+        return fmpq((step * 5**place + 7 * place) % _NUM_SMALL + 1)
     with precision(PRECISIONS[0]):
-        size = arb(int.from_bytes(digest[:8], "big")) / arb(2) ** 64
+        size = arb(drawn) / arb(2) ** 64
         if number < 3:
             return acb((arb(1) / 8 + size * 3 / 4, 1 + 4 * size, -(1 + 2 * size))[number])
-        value = _SCALES[number - 3] * (1 + 9 * size)
-        if number % 3 == 0:
-            value = value.floor()
-        return acb(-value if digest[8] % 2 else value)
+        value = _SCALES[(number - 3) % len(_SCALES)] * (1 + 9 * size) * (-1 if digest[8] % 2 else 1)
+        return fmpq(value.floor().unique_fmpz()) if step >= 0 and step % 3 else acb(value)
 
 
 def _oracle(name: str, arguments: tuple[Node, ...], point: Point) -> acb:
@@ -210,6 +222,8 @@ def _evaluate_bound(node: nodes.BigOperator, value: Value, point: Point, num_ter
 
 UNDEFINED = "undefined"
 NUM_NEAR_POINTS = 3
+_MAGNIFIER_BITS = 4_500
+_MAX_SUMS = 20
 # Most are between -1 and 1, where asin(x) and sqrt(1 - x^2) are defined.
 _ARGUMENTS = [
     *(fmpq(37, 101), fmpq(61, 103), fmpq(89, 97), fmpq(-29, 107), fmpq(-71, 109), fmpq(131, 97), fmpq(-113, 89)),
@@ -241,6 +255,25 @@ def is_infinite(node: Node) -> bool:
     return isinstance(node, nodes.Symbol) and node.name == "infty"
 
 
+def is_near(exact: Node, decimal: Node) -> bool:
+    """Whether a number is a constant, rounded or cut at its last digit. A percentage may stand for its fraction."""
+    while isinstance(decimal, nodes.Quantity | nodes.Degree):
+        if isinstance(decimal, nodes.Quantity) and decimal.unit == "%":
+            return True
+        decimal = decimal.value if isinstance(decimal, nodes.Quantity) else decimal.operand
+    with precision(PRECISIONS[0]):
+        try:
+            value, rounded = ball(evaluate(exact, Point())), evaluate(decimal, Point())
+        except Inaccurate:
+            return False
+        if not isinstance(rounded, fmpq):
+            return bool(abs(value - rounded) < abs(value) / 100)
+        place = fmpq(1)
+        for _ in range(20):
+            place = place if (rounded / place).q == 1 else place / 10
+        return bool(abs(value - arb(rounded)) < arb(place))
+
+
 def value_key(value: Value, policy: Policy) -> str:
     """The key of a number, rounded according to the policy."""
     key = ball_key(value)
@@ -256,7 +289,7 @@ def values_key(values: Sequence[Value | None], *, real: bool) -> str:
     With `real`, complex values count as undefined unless all values are complex. A function with the same value
     everywhere is that constant.
     """
-    keys = [_key_at_point(value) for value in values]
+    keys = [_key_at_point(value, is_near=number < NUM_NEAR_POINTS) for number, value in enumerate(values)]
     on_line = [UNDEFINED if real and key.endswith("i") else key for key in keys]
     if set(on_line) != {UNDEFINED}:
         keys = on_line
@@ -269,11 +302,11 @@ def values_key(values: Sequence[Value | None], *, real: bool) -> str:
     return "f:" + digest(keys)
 
 
-def _key_at_point(value: Value | None) -> str:
+def _key_at_point(value: Value | None, *, is_near: bool) -> str:
     if value is None or not _is_finite(value):
         return UNDEFINED
     try:
-        return point_key(value)
+        return point_key(value, all_digits=is_near)  # the near points show the 1 in e^x + 1
     except TooLarge:
         return UNDEFINED
 
@@ -284,7 +317,7 @@ def _is_finite(value: Value) -> bool:
 
 def values_at_points(node: Node) -> list[Value | None]:
     """The values of an expression at the fixed points; None where it is undefined."""
-    return [value_at(node, Point(number)) for number in range(NUM_POINTS)]
+    return [value_at(node, Point(number)) for number in (_STEP_POINTS if is_stepwise(node) else range(NUM_POINTS))]
 
 
 def value_at(node: Node, point: Point) -> Value | None:
@@ -327,10 +360,22 @@ def _key(node: Node, policy: Policy) -> str:
         if not point.depends:
             raise
     if value is not None and not point.depends:
+        if isinstance(value, acb) and policy.significant_digits is None and _hides_a_term(node, value):
+            return "magnified:" + ball_key(value * acb(2) ** _MAGNIFIER_BITS)
         return value_key(value, policy)
     if is_antiderivative(node) and (key := _antiderivative_key(node)) is not None:
         return key
     return values_key(values_at_points(node), real=not is_complex(node))
+
+
+def _hides_a_term(node: Node, value: acb) -> bool:
+    """Whether a sum has more digits than the key of the value keeps, as in `sqrt((2^2009 - 1) / (2^2009 + 1))`."""
+    sums = [part for part in walk(node) if isinstance(part, nodes.Binary) and part.operator in "+-"]
+    if len(sums) > _MAX_SUMS or any(isinstance(part, nodes.BigOperator) for part in walk(node)):
+        return False
+    totals = [evaluate(part, Point()) for part in sums]
+    limit = (abs(value) + 1) * arb(2) ** (KEY_BITS - 20)
+    return any(isinstance(total, fmpq) and arb(abs(total)) > limit for total in totals)
 
 
 def _antiderivative_key(node: Node) -> str | None:

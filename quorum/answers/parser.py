@@ -12,6 +12,7 @@ from quorum.answers.lexer import MAX_DEPTH, tokenize
 from quorum.answers.literals import based
 from quorum.answers.nodes import Node, as_set
 from quorum.answers.policy import ParseError
+from quorum.answers.words import decide_letters
 
 _RELATIONS = frozenset(("=", "<", ">", "<=", ">=", "!=", "in", "notin", "approx", "equiv", "sim", "to", "iff"))
 
@@ -24,7 +25,7 @@ def parse(text: str) -> Node:
     """
     if _nesting(text) > MAX_DEPTH:
         raise ParseError("too deep")
-    parser = _Parser(tokenize(text))
+    parser = _Parser(decide_letters(tokenize(text)))
     node = parser.answer()
     if parser.peek().kind != "eof":
         raise ParseError(f"unexpected {parser.peek().value!r}")
@@ -216,13 +217,8 @@ class _Parser(Atoms):
                 return node
 
     def subscripted(self, node: Node) -> Node:
-        if self.peek().kind == "text" or (
-            self.at("{") and self.peek(1).kind in ("text", "word") and self.peek(2).value == "}"
-        ):
-            braced = self.accept("{")
-            name = self.next().value
-            self.position += braced
-            return nodes.Subscript(_name(node), nodes.Text(name))
+        if (label := self.label()) is not None:
+            return nodes.Subscript(_name(node), label)
         index = self.argument(whole_number=True)
         if (
             isinstance(node, nodes.Number)

@@ -1,5 +1,6 @@
 """What sentences say about a value: that it is the answer, in many languages; only a limit; or a value said twice."""
 
+import math
 import re
 from collections.abc import Iterator
 
@@ -29,7 +30,7 @@ _COPULAS = (
 ).split()
 _MARKUP = r"[*_`\"')」]{0,4}"
 _NUMBER = r"[$€£¥₹₩₽]?\s?-?\d"
-_LETTER = r"[(*]{0,3}[A-J](?![^\W_])"
+_LETTER = r"[(*]{0,3}[A-K](?![^\W_])"
 # Words between "is" and a letter: "es la opción C", "é a letra C"
 _OPTION = (
     r"(?:(?:(?:la|a|die|der|de|dus|also|donc|opción|option|opção|opzione|letra|lettre|lettera|buchstabe)\s){1,3}"
@@ -52,7 +53,8 @@ _AFTER_NOUN = re.compile(
 )
 _BEFORE_NUMBER = re.compile(rf"\s?(?={_NUMBER}|{_LETTER})", re.IGNORECASE)  # సమాధానం 15
 _AFTER_CONNECTED_NOUN = re.compile(
-    rf"{_MARKUP}(?:应该?|就|應該)?\s?(?:是|为|為|选|選|应选|は|은|는|คือ|[:：=]|(?={_NUMBER}))[*_]{{0,4}}[:：]?"
+    rf"{_MARKUP}(?:应该?|就|應該)?\s?(?:是|为|為|选|選|应选|は|은|는|คือ|[:：=】〗\]]|(?={_NUMBER}))[*_]{{0,4}}[:：]?"
+    r"(?:\s?(?:选项|選項|选|選))?"
 )
 # "Result: 12" is an answer if that is all of the line. "Solution:" often opens a whole solution.
 _RESULTS = (
@@ -61,7 +63,10 @@ _RESULTS = (
 _ALONE = re.compile(
     rf"{_MARKUP}\s?[:：]{_MARKUP}\s?(?=(?:{_LETTER}|{_NUMBER}[\d.,/]*%?)[.)*]{{0,3}}\s*(?:\n|\Z))", re.IGNORECASE
 )
-_CHOOSES = re.compile(r"(?:故|综上[，,]?|因此|所以|(?:\A|\n))选[:：]?")
+_CHOOSES = re.compile(  # "so choose C", "option C is correct"
+    r"(?:故|综上[，,]?|因此|所以|本题|此题|应该?|\A|\n)[选選](?![项項])(?:择|擇)?(?:选项|選項)?[:：]?"
+    r"|(?:[选選][项項]|所以|因此|故|只有)(?=\s?[(（]?[a-k][)）]?\s?(?:[选選][项項])?(?:是|为|為)?(?:正确|正確|符合题意|对的))"
+)
 
 
 def announcements(lowered: str) -> Iterator[tuple[int, int]]:
@@ -90,7 +95,7 @@ def announcements(lowered: str) -> Iterator[tuple[int, int]]:
             for place in _places(lowered, noun):
                 if after := _AFTER_CONNECTED_NOUN.match(lowered, place + len(noun)):
                     yield place, after.end()
-        if "选" in lowered:
+        if "选" in lowered or "選" in lowered or "正确" in lowered:
             yield from (choice.span() for choice in _CHOOSES.finditer(lowered))
 
 
@@ -137,7 +142,7 @@ def limit_at(text: str, *, value_end: int | None = None) -> str | None:
     return text[: end.start()].strip()[:LONGEST_ANSWER] if end else None
 
 
-_CHOICE = r"(?P<letter>\(?[A-J]\)?)(?![\w'’(]|\s?[=+*/^<>]|\.\w)(?!(?<=A)\s[a-z])(?!(?<=I)\s[a-z])"
+_CHOICE = r"(?P<letter>\(?[A-K]\)?)(?![\w'’(]|\s?[=+*/^<>]|\.\w)(?!(?<=A)\s[a-z])(?!(?<=I)\s[a-z])"
 _SETTLED = re.compile(
     r"(?i:\b(?:choos(?:e|ing)|pick(?:ing)?|select(?:ing)?|go(?:ing)?\swith|leav(?:es?|ing)|is|it['’]s|be|definitely|probably"
     r"|certainly|clearly|surely|likely|obviously|option|choice|letter|answer|remains?|say|guess|so|thus|hence|therefore|then"
@@ -148,7 +153,7 @@ _SETTLED = re.compile(
     + r"(?=[.!*]{0,3}\Z)"
 )
 _FIRST = re.compile(
-    r"[*_`\"']{0,3}" + _CHOICE + r"[*_`\"']{0,3}(?:,?\s(?:because|since|as|is|[-–—])\s|,?\s\((?![A-J]\)))"
+    r"[*_`\"']{0,3}" + _CHOICE + r"[*_`\"']{0,3}(?:,?\s(?:because|since|as|is|[-–—])\s|,?\s\((?![A-K]\)))"
 )
 
 
@@ -178,7 +183,8 @@ _SHORTEST, _LONGEST = 5, 200  # characters
 def first_form(content: str) -> str:
     """The value without its repetition: `1/2, or 50%` is `1/2`, but `3 or 5` stays."""
     again = _AGAIN.search(content) if _SHORTEST <= len(content) <= _LONGEST else None
-    if again is None or not repeats(content[: again.start()], again["value"]):
+    is_factor = again is not None and again[0].startswith("(") and again["value"].isdigit()  # 2(2)
+    if again is None or is_factor or not repeats(content[: again.start()], again["value"]):
         return content
     return content[: again.start()].rstrip(" ,")
 
@@ -190,7 +196,7 @@ def repeats(first: str, second: str) -> bool:
     """
     value, again = _amount(first), _amount(second)
     places = _PLACES.search(second)
-    if value is None or again is None or places is None:
+    if value is None or again is None or places is None or not math.isfinite(value - again):
         return False
     percent = _PERCENT.search(second) is not None
     is_rounded = percent or places[1] is not None

@@ -7,8 +7,9 @@ the other samples of its problem.
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from quorum.answers.asked import as_asked
+from quorum.answers.choices import has_choices
 from quorum.answers.endings import Ending, end_of_solution, ending
-from quorum.answers.equivalence import as_asked, has_choices
 from quorum.answers.marks import MAX_SOLUTION, find_answer, guess, last_firm
 from quorum.answers.phrases import chosen_letter
 from quorum.answers.policy import Policy

@@ -32,7 +32,7 @@ _MARKER = re.compile(
     r"|(?P<letter>^[ \t]{0,8}(?:\*\*)?A(?:\*\*)?[:：](?:\*\*)?)"
     r"|(?P<tag>[<\[]answer[>\]](?!\s?(?:tags?|and|or)(?![A-Za-z])))"
     r"|(?P<reverse>\s(?:is|are)\s(?:the|our|my)\s(?:(?:final|correct|required|desired)\s)?(?:answers?|solutions?)(?![A-Za-z]))"
-    r"|(?P<option>(?<![A-Za-z])(?:option|choice)\s\(?[A-J]\)?\sis\s(?:the\s)?(?:correct|right)(?![A-Za-z]))"
+    r"|(?P<option>(?<![A-Za-z])(?:option|choice)\s\(?[A-K]\)?\sis\s(?:the\s)?(?:correct|right)(?![A-Za-z]))"
     r"|(?P<roots>(?<![A-Za-z])(?:solutions|roots)(?:\s(?:of|to|for)\b[^.:!?\n]{0,80}?)?\sare(?![A-Za-z])[:：]?)",
     re.IGNORECASE | re.MULTILINE,
 )

@@ -1,4 +1,4 @@
-"""Recognize units after numbers, dates and times of day."""
+"""Read the words after a value, which words.py has told from variables. Recognize dates and times of day."""
 
 import math
 import re
@@ -8,15 +8,10 @@ from flint import fmpq
 from quorum.answers import nodes
 from quorum.answers.lexer import UNIT_LETTERS, Token, TokenReader
 from quorum.answers.nodes import Node
+from quorum.answers.numbers import UNIT
 from quorum.answers.policy import ParseError
+from quorum.answers.words import CURRENCY_CODES, is_word
 
-_UNITS = frozenset(
-    "mm cm dm km nm ft in yd mi mg kg gm lb lbs oz ml cl dl hr hrs min sec ms mph kph rpm pm am hz kw mw kj cal km mol "
-    "pa kpa atm usd eur gbp rs cu sq Hz kW kJ kN mL dL kHz MHz MW GW kWh Pa kPa kV mA pts pt deg rad cc ha "
-    "eV keV MeV GeV THz GHz MPa GPa hPa MJ GJ mJ MN mN mV MV nA kA um dB yr wk hp Wh VA Gy Sv Bq lx lm pF nF mF mH mT "
-    "mC nC kB KB MB GB TB kcal mmol ppm kr zl Ft lei Rp RM".split()
-)
-_VARIABLES = frozenset("abcdfhkmnpqrstuvwxyz")
 CURRENCIES = {"$": "dollar", "currency": "currency", "euro": "euro", "pounds": "pound", "yen": "yen", "rupee": "rupee"}
 _SCALES = {
     "dozen": 12, "hundred": 100, "thousand": 10**3, "million": 10**6, "billion": 10**9, "trillion": 10**12,
@@ -30,10 +25,12 @@ _MEANINGFUL = frozenset(
 _BOUND = re.compile(
     "以上|以下|以内|以外|未満|未满|超|多于|少于|이상|이하|미만|초과|больше|меньше|более|менее|más|أكثر|أقل|से अधिक|से कम"
 )
-_MICRO = frozenset("mgsLlFAVWJCHNKT")  # units after the prefix µ
-_INVERSE_SIZE = 4  # tokens of s^-1
-_END = frozenset(("", ",", ";", ")", "}", "]", r"\}", "and", "or", "=", "approx"))
-CURRENCY_CODES = frozenset("USD EUR GBP JPY CNY INR CAD AUD CHF RMB RS".split())
+# A number among the words, or a first word that changes the value: `5 \text{ or 7}`, `5 squared`
+_CHANGES_VALUE = re.compile(
+    r"(?<![\w^{-])(?<![\^{-] )\d"
+    r"|^(?:squared|cubed|factorial|or|and|(?:hundred|thousand|[mb]illion|ten|third|fif)(?:th)?s)\b"
+)
+_SYMBOLS = frozenset((*UNIT_LETTERS, "C", "F", "mu", "Omega"))
 
 
 class UnitReader(TokenReader):
@@ -57,57 +54,22 @@ class UnitReader(TokenReader):
         if token.kind == "cmd" and token.value in CURRENCIES:
             self.next()
             return CURRENCIES[token.value]
-        if _is_numeric(value) and (end := self.end_of_symbols()):
-            symbols = [symbol.value for symbol in self.tokens[self.position : end]]
-            self.position = end
-            return " ".join(symbols)
         return self.unit_words() if self.starts_unit(value) else None
 
-    def end_of_symbols(self) -> int:
-        """The position after a unit of symbols, such as `J/(kg·K)` or `\\mu m`, which ends the answer; 0 if none."""
-        position, depth, has_symbol = self.position, 0, False
-        if not (self.peek().spaced or self.peek().value in ("mu", "Omega", "k", "M")):
-            return 0
-        while True:
-            size = _symbol_size(self.tokens, position)
-            if size and has_symbol and self.tokens[position - 1].value not in ("/", "*", "(") and size < _INVERSE_SIZE:
-                return 0  # `g h` is a product; `m s^{-1}` is a unit
-            if size:
-                has_symbol = True
-            elif has_symbol and (
-                self.tokens[position].value in ("/", "*") or (depth and self.tokens[position].value == ")")
-            ):
-                depth -= self.tokens[position].value == ")"
-                size = 1
-            elif self.tokens[position].value == "(" and self.tokens[position - 1].value == "/":
-                depth, size = depth + 1, 1
-            else:
-                break
-            position += size
-        return position if has_symbol and not depth and self.tokens[position].value in _END else 0
-
     def starts_unit(self, value: Node) -> bool:
-        token = self.peek()
-        match token.kind:
-            case "text":
-                return _is_numeric(value) or len(token.value) > 1
-            case "word":
-                return _is_numeric(value) and _is_unit(token.value, spaced=token.spaced)
-            case "cmd":
-                return token.value == "pmod"
-            case "sym" if isinstance(value, nodes.Degree):
-                return token.value in "CFK"
-            case "sym":
-                ends = self.peek(1).value in ("", "/", "^")
-                return token.spaced and token.value in UNIT_LETTERS and _is_numeric(value) and ends
-            case _:
-                return False
+        kind, words, _ = self.peek()
+        if kind == "text":
+            return _is_numeric(value) or (len(words) > 1 and all(map(_is_counted, words.split())))
+        if kind == "word":
+            return _is_numeric(value) and (is_word(words) or len(words) > 3 or words in CURRENCY_CODES)
+        return words == "pmod" or (kind == "sym" and isinstance(value, nodes.Degree) and words in "CFK")
 
     def unit_words(self) -> str:
         words: list[str] = []
         while True:
             token = self.peek()
-            if token.kind in ("text", "word", "sym", "fn") or (token.kind == "cmd" and token.value == "pmod"):
+            is_symbol = token.kind == "sym" and (token.value in _SYMBOLS or words[-1:] in (["/"], ["pmod"]))
+            if is_symbol or token.kind in ("text", "word", "fn") or token.value == "pmod":
                 words.append(self.next().value)
             elif words and self.at("^") and self.peek(1).kind in ("num", "op"):
                 self.next()
@@ -122,31 +84,19 @@ class UnitReader(TokenReader):
             else:
                 break
         text = " ".join(words)
+        if not text.startswith("pmod") and (self.peek().kind in ("num", "sym") or _CHANGES_VALUE.search(text)):
+            raise ParseError("the value goes on after these words")  # 5 feet 6 inches, 2 times x
         if any(word.casefold() in _MEANINGFUL for word in text.split()) or (not text.isascii() and _BOUND.search(text)):
             raise ParseError("these words mean more than a unit")
         return text
 
 
-def _symbol_size(tokens: list[Token], position: int) -> int:
-    """The number of tokens that the unit symbol here consists of, with its exponent; 0 for none."""
-    kind, value, _ = tokens[position]
-    following = tokens[position + 1].value if kind != "eof" else ""
-    if (value in ("mu", "k", "M", "m", "G") and following == "Omega") or (
-        value == "mu" and (following in _MICRO or tokens[position + 1].kind == "text")
-    ):
-        size = 2
-    elif value == "Omega" or (kind == "word" and value in _UNITS) or (kind == "sym" and value in UNIT_LETTERS):
-        size = 1
-    else:
-        return 0
-    if tokens[position + size].value != "^":
-        return size
-    exponent = position + size + 1
-    while tokens[exponent].value in ("{", "-"):
-        exponent += 1
-    if tokens[exponent].kind != "num":
-        return 0
-    return exponent + 1 + (tokens[exponent + 1].value == "}") - position
+def _is_counted(word: str) -> bool:
+    """Whether a word after a formula is a unit or a plural, as in `2n moves`, unlike those in `n is odd`."""
+    word = word.strip("().,")
+    return bool(
+        UNIT.fullmatch(re.split(r"[/^]", word)[0]) or (len(word) > 3 and word.endswith("s")) or not word.isascii()
+    )
 
 
 def _is_numeric(node: Node) -> bool:
@@ -166,18 +116,6 @@ def _is_numeric(node: Node) -> bool:
             return all(map(_is_numeric, arguments))
         case _:
             return False
-
-
-def _is_unit(word: str, *, spaced: bool) -> bool:
-    """Whether a word after a number is a unit rather than a product of variables.
-
-    `5 cm`, `5 apples` and `5apples` have units; `2ab`, `2xyz` and `3 xy` are products.
-    """
-    if word in _UNITS or (len(word) > 2 and word.lower() in _UNITS):
-        return True
-    if len(word) <= 3 and set(word) <= _VARIABLES:
-        return spaced and len(word) == 3 and bool(set(word) & set("aeiou")) and not set(word) <= set("abc")
-    return len(word) > 2 and not (word.isupper() and len(word) <= 3)
 
 
 def singular(unit: str) -> str:

@@ -14,9 +14,6 @@ from quorum.answers import Grade, Policy, cluster, grade, group
 DEFAULT = Policy()
 TRAPS = Path(__file__).parents[3] / "golden" / "answer_traps.jsonl"
 
-# Named in docs/answers.md: a permuted tuple of names on the left keeps the order written on the right.
-ACCEPTED = {("(p,r,q)=(3,2,7)", "p=3, q=2, r=7")}
-
 
 def equal(a: str, b: str, policy: Policy = DEFAULT) -> bool:
     forward, backward = grade(candidate=a, expected=b, policy=policy), grade(candidate=b, expected=a, policy=policy)
@@ -31,7 +28,7 @@ def test_answer_traps() -> None:
     unknown = [row for row in rows if row.get("unknown")]
     assert {grade(candidate=row["a"], expected=row["b"]) for row in unknown} == {Grade.UNKNOWN}
     wrong = {(r["a"], r["b"]) for r in rows if not r.get("unknown") and equal(r["a"], r["b"]) is not r["equal"]}
-    assert wrong == ACCEPTED
+    assert wrong == set()
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,231 @@
+"""Read an answer as its problem asks for it. Each rule guesses, so each needs evidence in the problem.
+
+The expected answer may tell which form is meant, such as the order of names in a tuple, but never which value.
+"""
+
+import re
+from functools import lru_cache
+from itertools import permutations
+
+from quorum.answers.choices import as_choice
+from quorum.answers.cleaning import clean
+from quorum.answers.keys import canonical
+from quorum.answers.lexer import UNIT_LETTERS, tokenize
+from quorum.answers.names import items, sides
+from quorum.answers.notations import as_in, asked_base, in_base
+from quorum.answers.numeric import INTEGER_LETTERS
+from quorum.answers.policy import Policy
+from quorum.answers.units import moment_key
+
+_MAX_REWRITTEN = 500  # characters
+
+
+def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
+    """Write an answer in the form that the problem asks for; most problems leave it unchanged.
+
+    With `(C) 42` among the choices, `C. 42`, `(C)` and `42` are all `C`, and `A, C and D` is `ACD`. After "Find m + n",
+    `m + n = 11` is 11. docs/answers.md lists all rules. Apply this to the expected answer as well.
+
+    Args:
+        expected: given for grading only. Variables may then be renamed, so the result is not meant to be shown.
+    """
+    answer = as_in(answer, problem)
+    if expected and "=" in expected and _BARE_TUPLE.match(answer):
+        answer = _with_names(answer, problem, expected)
+    if "=" in answer and len(answer) <= _MAX_REWRITTEN:
+        answer = _in_asked_order(_without_asked_expression(answer, problem), problem, expected)
+    if (letter := as_choice(answer, problem, expected)) is not None:
+        return letter
+    if base := asked_base(problem):
+        return in_base(answer, base)
+    if answer.isdigit() or len(answer) > _MAX_REWRITTEN:
+        return answer
+    answer = _with_last_letter_decided(_as_position(_as_power_of_ten(answer, problem), problem), problem)
+    return answer if expected is None else _renamed(_as_hour(answer, problem, expected), problem, expected)
+
+
+_FORMULA = re.compile(r"\$\$?([^$]+)\$|\\\((.+?)\\\)|\\\[(.+?)\\\]", re.DOTALL)
+_ASKS = re.compile(
+    r"\b(?:find|compute|calculate|determine|evaluate|express|simplify|give|enter|what is|what's|"
+    r"(?:value|maximum|minimum|length|measure|sum|product|ratio|quantity|expression)s?(?: of)?)\b[\s:,]*|求|则|计算",
+    re.IGNORECASE,
+)
+_UNTIL_WORD = re.compile(r"(?:(?!\s[A-Za-z]{2,}\b(?<!sin|cos|tan|log)|[.,?;](?:\s|\Z))[^\n$\u3000-\uffef])+")
+
+
+def _tokens(formula: str) -> str:
+    return "".join(token.value for token in tokenize(clean(formula)) if token.value not in "{}").rstrip("=?_")
+
+
+@lru_cache(maxsize=4_096)
+def _asked_expressions(problem: str) -> frozenset[str]:
+    """The formulas that follow words such as "Find" or "the value of"."""
+    found = []
+    for words in _ASKS.finditer(problem):
+        formula = _FORMULA.match(problem, words.end()) or _UNTIL_WORD.match(problem, words.end())
+        if formula and len(formula[0]) <= _MAX_REWRITTEN:
+            found.append(_tokens(formula[0]))
+    return frozenset(found) - {""}
+
+
+def _without_asked_expression(answer: str, problem: str) -> str:
+    left, *right = sides(clean(answer))
+    is_asked = right and len(left.strip()) > 1 and "," not in left and _tokens(left) in _asked_expressions(problem)
+    return "=".join(right).strip() if is_asked and not (len(right) > 1 and len(items(answer)) > 1) else answer
+
+
+_TUPLE = re.compile(r"\(\s*((?:[A-Za-z]\s*,\s*)+[A-Za-z])\s*(?:\\right)?\)")
+_BARE_TUPLE = re.compile(r"[\s$]*(?:\\left)?\((?![^=]*=)")
+
+
+def _with_names(answer: str, problem: str, expected: str) -> str:
+    """`(3,2)` is in the order of the expected `(n,k) = ...`, unless the problem has an order for these names."""
+    named = _TUPLE.fullmatch(sides(clean(expected))[0].replace("\\left", "").strip())
+    names = re.findall("[A-Za-z]", named[1]) if named else []
+    return f"({','.join(names)}) = {answer}" if names and _asked_order(problem, names) is None else answer
+
+
+def _asked_order(problem: str, names: list[str]) -> list[str] | None:
+    asked = [re.findall("[A-Za-z]", found[1]) for found in _TUPLE.finditer(problem)]
+    return next((letters for letters in reversed(asked) if sorted(letters) == sorted(names)), None)
+
+
+def _in_asked_order(answer: str, problem: str, expected: str | None) -> str:
+    """`n=3, k=2` and `(n,k)=(3,2)` are the pair `(3,2)` if the problem asks for `(n,k)`, and not `(2,3)`.
+
+    If it does not tell, and the expected tuple has no names, the names of a tuple are taken to be in its order.
+    """
+    cleaned = clean(answer)
+    left, *right = sides(cleaned)
+    named = _TUPLE.fullmatch(left.replace("\\left", "").strip())
+    if named and len(right) == 1:
+        names = re.findall("[A-Za-z]", named[1])
+        tuples = [
+            re.fullmatch(r"\s*(?:\\left)?\((.*?)(?:\\right)?\)\s*", item) for item in items(right[0]) if item.strip()
+        ]
+        rows = [items(found[1]) if found else [] for found in tuples]
+    else:
+        pairs = [sides(item) for item in items(cleaned) if item.strip()]
+        names, rows = [pair[0].strip() for pair in pairs], [[pair[1] for pair in pairs if len(pair) == 2]]
+    if len(set(names)) < max(2, len(names)) or not rows or any(len(row) != len(names) for row in rows):
+        return answer
+    order = _asked_order(problem, names) or (names if named and expected and _BARE_TUPLE.match(expected) else None)
+    if order is None or (order == sorted(order) and order == names):
+        return answer
+    return ", ".join("(" + ", ".join(row[names.index(name)].strip() for name in order) + ")" for row in rows)
+
+
+_SCIENTIFIC = re.compile(r"(-?\d+)e([-+]\d)")
+_HAS_EULER = re.compile(
+    r"(?<![A-Za-z'’.])(?:e|[xty]e)(?![A-Za-z])|\b(?:exp|ln|log|lim|sinh|cosh)\b|\\(?:int|sum|lim|log|prime)"
+    r"|[fy]'|integral|expected",
+    re.I,
+)
+
+
+def _as_power_of_ten(answer: str, problem: str) -> str:
+    """`4e-3` is 0.004 if the problem has nothing that leads to Euler's number. Without a problem, it is 4e - 3."""
+    found = _SCIENTIFIC.fullmatch(answer.strip("$ "))
+    return f"{found[1]}.0e{found[2]}" if found and problem and not _HAS_EULER.search(problem) else answer
+
+
+_POSITIONS = "first second third fourth fifth sixth seventh eighth ninth tenth eleventh twelfth".split()
+_POSITION = re.compile(rf"(?:\\text\w*\{{)?(?:the )?({'|'.join(_POSITIONS)})(?: (\w+))?\}}?", re.IGNORECASE)
+_ASKS_POSITION = re.compile(r"\b(?:which|what) (term|position|place|rank|row|floor|day|week|year|round|step)\b", re.I)
+
+
+def _as_position(answer: str, problem: str) -> str:
+    """After "Which term", "the third term" is 3. Elsewhere, "third" may be a fraction or a quadrant."""
+    found = _POSITION.fullmatch(answer)
+    asked = _ASKS_POSITION.search(problem) if found else None
+    return str(_POSITIONS.index(found[1].lower()) + 1) if found and asked and found[2] in (None, asked[1]) else answer
+
+
+_LAST_LETTER = re.compile(
+    rf"(?<=[\d}}])(\s*)([{''.join(sorted(UNIT_LETTERS))}])(?=(?:\s*\^[\s{{]*\d+[\s}}]*)?[\s$.]*\Z)"
+)
+_UNIT_NAMES = {"m": "met(?:er|re)s", "g": "grams", "s": "seconds", "h": "hours", "L": "lit(?:er|re)s"}
+_NOT_VARIABLES = re.compile(r"\\(?:text\w*|mathrm|mbox|begin|end)\s*\{[^{}]*\}|\\[A-Za-z]+|[A-Za-z]{4,}")
+
+
+def _with_last_letter_decided(answer: str, problem: str) -> str:
+    """`2 m` and `2m` are both a product if the problem has a variable m, and both a length if it has metres."""
+    found = _LAST_LETTER.search(answer)
+    if found is None:
+        return answer
+    letter = found[2]
+    formulas = [_NOT_VARIABLES.sub(" ", formula[formula.lastindex or 0]) for formula in _FORMULA.finditer(problem)]
+    amount = rf"\s*(?:\w\s*=\s*)?[\d.,]+\s*(?:\\[ ,])?[ck]?{letter}(?:\s*\^\S+|\s*/\s*\w+)?\s*"
+    if any(letter in formula and not re.fullmatch(amount, formula) for formula in formulas):
+        return answer[: found.start()] + answer[found.start(2) :]
+    is_unit = letter in _UNIT_NAMES and re.search(rf"\b{_UNIT_NAMES[letter]}\b", problem)
+    is_variable = re.search(rf"(?<![\w'’.])(?<!\d ){letter}\b", problem)
+    return f"{answer[: found.start()]} {answer[found.start(2) :]}" if is_unit and not is_variable else answer
+
+
+_ASKS_TIME = re.compile(r"\b(?:what|which) (?:time|hour)\b|\btime of day\b", re.IGNORECASE)
+_HOUR = re.compile(r"\d{1,2}")
+
+
+def _as_hour(answer: str, problem: str, expected: str) -> str:
+    """`2:00 pm` is 2 if the problem asks for a time and the expected answer is a plain hour."""
+    key = (moment_key(clean(answer)) if _HOUR.fullmatch(expected) and _ASKS_TIME.search(problem) else None) or ""
+    if not key.startswith("time:") or key[7:13] != ":00:00":
+        return answer
+    hour = int(key[5:7])
+    return str(hour if int(expected) > 12 else (hour - 1) % 12 + 1)
+
+
+_LETTERS = re.compile(
+    r"\\(?:text\w*|math[a-z]+|operatorname|begin\{array\}|begin|end)\s*\{[^{}]*\}"
+    r"|\\[A-Za-z]+|[a-z]{3,}|[A-Za-z](?:_\{?\d\}?)?"
+)
+_DEFINITION = re.compile(r"[\s$]*[A-Za-z]\s*(?:\\left)?\(\s*([a-z])\s*(?:\\right)?\)\s*=")
+_ASKS_FAMILY = re.compile(
+    r"general (?:solution|form)|differential equation|antiderivative|indefinite"
+    r"|\\int(?!\s*(?:_|\\limits))|y\s*(?:'|\^\{?\\prime)"
+    r"|all (?:\w+ ){0,3}(?:functions|polynomials)",
+    re.IGNORECASE,
+)
+_CONSTANT = re.compile(r"[ABCDKabck](?:_\{?\d\}?)?")
+_STEP = re.compile(r"floor|ceil|[⌊⌈]|\(\s*-\s*1\s*(?:\\right)?\)\s*\^")
+_DECLARED = re.compile(
+    r"(integers?|natural numbers?|reals?|real numbers?)\s+\$?([a-z](?:\$?(?:,|,? and)\s*\$?[a-z])*)\b"
+)
+
+
+def _renamed(answer: str, problem: str, expected: str) -> str:
+    """Give variables whose names do not matter the same names in all answers."""
+    if "(" in answer and (own := _DEFINITION.match(answer)) and (wanted := _DEFINITION.match(expected)):
+        answer = _with_letters(answer, {own[1]: wanted[1]})  # f(t) = 3t is f(x) = 3x
+    if _STEP.search(answer):
+        answer = _with_letters(answer, _by_domain(problem))
+    if not _CONSTANT.search(answer) or not _ASKS_FAMILY.search(problem):
+        return answer
+    given = {letter for formula in _FORMULA.finditer(problem) for letter in _LETTERS.findall(formula[0])}
+    given = given or set(re.findall(r"(?<![A-Za-z])[B-Zb-z]\b|\b[Aa]\b(?! [a-z]{2})", problem))
+    free = sorted({name for name in _LETTERS.findall(answer) if _CONSTANT.fullmatch(name)} - given)
+    if not 0 < len(free) <= 3 or len(answer.strip("$() ")) == 1:
+        return answer
+    names = ["C"] if len(free) == 1 else ["C_1", "C_2", "C_3"][: len(free)]
+    forms = [_with_letters(answer, dict(zip(free, order, strict=True))) for order in permutations(names)]
+    return min(forms, key=lambda form: canonical(form, Policy()).key)
+
+
+def _by_domain(problem: str) -> dict[str, str]:
+    """Other names for integers whose letters suggest real numbers, and the other way round."""
+    spare = {True: iter("NMK"), False: iter("UVW")}
+    names: dict[str, str] = {}
+    for domain, letters in _DECLARED.findall(problem):
+        is_integer = not domain.startswith("real")
+        for letter in re.findall(r"\b[a-z]\b", letters):
+            if letter not in names and is_integer != (letter in INTEGER_LETTERS):
+                names[letter] = next(spare[is_integer], letter)
+    return names
+
+
+def _with_letters(answer: str, names: dict[str, str]) -> str:
+    """Rename variables, unless that would give two of them one name."""
+    if (set(names.values()) - set(names)) & set(_LETTERS.findall(answer)):
+        return answer
+    return _LETTERS.sub(lambda found: names.get(found[0], found[0]), answer)

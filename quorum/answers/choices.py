@@ -1,0 +1,116 @@
+"""Multiple choice: find the choices that a problem lists, and the letter that an answer stands for."""
+
+import re
+from collections import Counter
+from collections.abc import Mapping
+from functools import lru_cache
+
+from quorum.answers.cleaning import clean, tidy
+from quorum.answers.keys import canonical
+from quorum.answers.policy import Policy
+
+# `(A) 12`, `$\textbf{(A)}\ 12$`, `A) 12`, and at the start of a line `A. 12`, `A: 12` and `a) 12`
+_LABEL = re.compile(
+    r"(?:\\(?:text|textbf|textrm|mathrm|mathbf|mbox)\s?\{\s{0,2})?"
+    r"(?:\((?P<bracketed>[A-K])\)|(?<![\w(])(?P<open>[A-K])\)|^[ \t*]{0,4}(?P<first>[A-K])[.:](?=\s)"
+    r"|(?<![A-Za-z])(?:（(?P<wide>[A-K])）|(?P<chinese>[A-K])[．、])"
+    r"|^[ \t*]{0,4}\(?(?P<small>[a-j])\)(?=\s))"
+    r"(?:\s|\\ |\\quad|~|\}|\*){0,8}",
+    re.MULTILINE,
+)
+# Two labels are more often parts of a problem, which ask something or take more words than a choice.
+_PART = re.compile(
+    r"[?？]|^\W*(?:find|compute|calculate|determine|show|prove|what|how|solve|evaluate|simplify|give)\b|求", re.I
+)
+_MAX_CHOICE_WORDS = 6
+_FIGURE = re.compile(r"\[asy\](?:[^\[]|\[(?!/?asy\]))*+\[/asy\]")  # its code is full of points such as (A)
+_LONGEST_VALUE = 500  # characters
+_AFTER_VALUE = re.compile(r"(?:\\q{0,2}quad|\\\\|\\ |[\s$,;~*]|\\(?:text|textbf|mathrm)\s?\{\s{0,2}\Z)+\Z")
+_CHOSEN = re.compile(
+    r"(?:(?:[Oo]ption|[Cc]hoice) )?\(?(?P<letter>[A-K])(?:\)|(?=[.:]?\Z|[.:]\s))|\(?(?P<small>[a-j])\)"
+)
+# `(C) 42` and `C. Paris`, but not `(A) and (B)`
+_WITH_LETTER = re.compile(r"\(?(?P<letter>[A-K])[.:)]\s+(?!(?:and|or)\b|.*[A-K]\))\S")
+_SEVERAL = re.compile(r"\(?[A-K]\)?(?:(?:\s?(?:[,;&]|\band\b))*\s?\(?[A-K]\)?)+")  # `A, C and D`, `ACD`
+
+
+def as_choice(answer: str, problem: str, expected: str | None) -> str | None:
+    """The letter or letters that an answer chooses; None if this is no multiple choice, or the answer is no choice.
+
+    If the problem lists no choices that can be read, but the expected answer is a letter, `(C) 42` is `C`.
+    """
+    choices = _choices(problem)
+    if (choices or (expected and _SEVERAL.fullmatch(expected))) and (several := _several_letters(answer)):
+        return several
+    if choices:
+        return _letter(answer, choices)
+    if expected is not None and (chosen := _WITH_LETTER.match(answer)) and _key(expected).startswith("letter:"):
+        return chosen["letter"]
+    return None
+
+
+def has_choices(problem: str) -> bool:
+    """Whether a problem lists choices, such as `(A) 3`."""
+    return bool(_choices(problem))
+
+
+@lru_cache(maxsize=4_096)
+def _choices(problem: str) -> Mapping[str, str]:
+    """The letter of each choice by the canonical key of its value, and by `letter:C`; empty if there are no choices."""
+    problem = _FIGURE.sub("", problem) if "[asy]" in problem else problem
+    labels = _labels(problem)
+    ends = [label.start() for _, label in labels[1:]] + [len(problem)]
+    values = [problem[label.end() : end].split("\n")[0] for (_, label), end in zip(labels, ends, strict=False)]
+    if len(labels) < 3 and not (len(labels) == 2 and _are_two_choices(problem, labels, values)):
+        return {}
+    keys = [_key(_AFTER_VALUE.sub("", value[:_LONGEST_VALUE])) for value in values]
+    once = {key for key, count in Counter(keys).items() if count == 1}
+    by_value = {key: letter for key, (letter, _) in zip(keys, labels, strict=True) if key in once}
+    return by_value | {f"letter:{letter}": letter for letter, _ in labels}
+
+
+def _labels(problem: str) -> list[tuple[str, re.Match[str]]]:
+    """The last labels that run from A, or from F as in every second problem of the ACT, which has no I."""
+    labels: list[tuple[str, re.Match[str]]] = []
+    if not ("B" in problem or "H" in problem or "\nb)" in problem or "\n(b)" in problem):
+        return labels
+    for label in _LABEL.finditer(problem):
+        letter = label[label.lastgroup or 0].upper()
+        last = labels[-1][0] if labels else "@"
+        if ord(letter) == ord(last) + 1 or (last, letter) == ("H", "J"):
+            labels.append((letter, label))
+        elif letter == "A" or (letter == "F" and len(labels) < 3):
+            labels = [(letter, label)]
+    return labels
+
+
+def _are_two_choices(problem: str, labels: list[tuple[str, re.Match[str]]], values: list[str]) -> bool:
+    """Whether two labels are choices, unlike the parts (a) and (b) of a problem and the arguments in f(A) and f(B)."""
+    stand_alone = all(
+        not problem[label.start() - 1 : label.start()].strip(" \n\t$?:？：*") or label[0][0] != "("
+        for _, label in labels
+    )
+    is_listed = problem[: labels[0][1].start()].count("(") <= problem[: labels[0][1].start()].count(")")
+    are_short = all(
+        any(c.isalnum() for c in value) and len(value.split()) <= _MAX_CHOICE_WORDS and not _PART.search(value)
+        for value in values
+    )
+    return stand_alone and are_short and labels[0][0] == "A" and not labels[0][1]["small"] and is_listed
+
+
+def _key(value: str) -> str:
+    return canonical(tidy(value) or "", Policy()).key
+
+
+def _letter(answer: str, choices: Mapping[str, str]) -> str | None:
+    """The letter that an answer names, or else the letter of its value."""
+    chosen = _CHOSEN.match(clean(answer).replace("\\text", "").replace("{", "").replace("}", ""))
+    named = choices.get(f"letter:{(chosen['letter'] or chosen['small']).upper()}") if chosen else None
+    return named or choices.get(_key(answer))
+
+
+def _several_letters(answer: str) -> str | None:
+    """The letters of several choices in order: `ACD` for `A, D and C`; None if the answer is anything else."""
+    text = clean(answer).replace("\\text", "").replace("{", "").replace("}", "").strip()
+    letters = re.findall("[A-K]", text) if _SEVERAL.fullmatch(text) else []
+    return "".join(sorted(letters)) if len(set(letters)) == len(letters) > 1 else None
