@@ -10,7 +10,7 @@ from collections import Counter
 from dataclasses import dataclass
 
 MAX_WHOLE = 4_000  # characters of a solution that is read whole
-END = 500  # characters that are read of a longer one
+END = 400  # characters that are read of a longer one
 STYLE = 4_000  # last characters in which hesitations are counted
 LOOP = 1_000  # last characters that are tested for repetition
 HESITATIONS = ("wait", "however", "but ", "alternatively", "hmm", "maybe", "perhaps", "actually", "mistake", "guess")

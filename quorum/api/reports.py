@@ -141,6 +141,7 @@ def report(
     stopping: bool = False,
     seed: int = 0,
     page_mb: float = 32.0,
+    checksums: bool = True,
     progress: bool = False,
     **options: Unpack[SampleOptions],
 ) -> SampleReport:
@@ -155,6 +156,7 @@ def report(
         stopping: also measure how much stopping rules and partial scoring would save.
         seed: for random subsets and resamples.
         page_mb: MiB of solution text to keep for report.html. It changes no number.
+        checksums: record the SHA-256 of each file.
         progress: show progress on standard error.
         options: how to read and grade the samples; see `quorum.api.sample_data.SampleOptions`.
 
@@ -162,7 +164,9 @@ def report(
         InputError: the data cannot be read, or a problem has no expected answer.
     """
     check_options(report, options)
-    samples = grade_samples(data, page_bytes=round(page_mb * MIB), excerpts=True, progress=progress, **options)
+    samples = grade_samples(
+        data, page_bytes=round(page_mb * MIB), excerpts=True, checksums=checksums, progress=progress, **options
+    )
     graded, num_excluded = _with_enough_samples(samples.graded, min_samples)
     if progress:
         print(f"estimating on {counted(len(graded.problems), 'problem')}", file=sys.stderr, flush=True)

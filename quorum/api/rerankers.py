@@ -32,5 +32,5 @@ def train_reranker(
     """
     check_options(train_reranker, options)
     options = {"skip_unlabelled": True, **options}
-    graded = grade_samples(data, excerpts=TRAINING_CHARS, progress=progress, **options).graded
+    graded = grade_samples(data, excerpts=TRAINING_CHARS, checksums=False, progress=progress, **options).graded
     return train(graded.problems, scores=listed(scores))

@@ -158,6 +158,7 @@ def grade_samples(
     *,
     page_bytes: int = 0,
     excerpts: bool | int = False,
+    checksums: bool = True,
     progress: bool = False,
     **options: Unpack[SampleOptions],
 ) -> GradedSamples:
@@ -168,6 +169,7 @@ def grade_samples(
             `datasets.Dataset`.
         page_bytes: UTF-8 bytes of solution text to keep in memory.
         excerpts: keep what a reranker reads: of a few thousand samples, or up to this many characters.
+        checksums: compute the SHA-256 of each file.
         progress: show progress on standard error.
         options: see SampleOptions.
 
@@ -205,7 +207,8 @@ def grade_samples(
     candidates = (candidate for problem in graded.problems for candidate in problem.candidates)
     if reading.score is not None and all(candidate.score is None for candidate in candidates):
         raise InputError(f"no row has a number in `{reading.score}`. Name another field with --score.")
-    return GradedSamples(graded, counts, tuple(map(file_facts, files)), policy, extraction)
+    facts = tuple(file_facts(file, checksum=checksums) for file in files)
+    return GradedSamples(graded, counts, facts, policy, extraction)
 
 
 def _without_joint_scores(rows: Iterable[Row], counts: ReadCounts) -> Iterator[Row]:
@@ -259,12 +262,14 @@ def sample_files(paths: Sequence[Path]) -> list[Path]:
     return files
 
 
-def file_facts(path: Path) -> dict[str, Any]:
+def file_facts(path: Path, *, checksum: bool = True) -> dict[str, Any]:
     """A file's path, size and SHA-256; the last two are None for a file that can be read only once, such as a pipe."""
     if not path.is_file():
         return {"path": str(path), "num_bytes": None, "sha256": None}
-    with path.open("rb") as file:
-        digest = hashlib.file_digest(file, "sha256").hexdigest()
+    digest = None
+    if checksum:
+        with path.open("rb") as file:
+            digest = hashlib.file_digest(file, "sha256").hexdigest()
     return {"path": str(path), "num_bytes": path.stat().st_size, "sha256": digest}
 
 

@@ -37,7 +37,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=amount,
         default=32.0,
         metavar="MB",
-        help="MiB of solution text to keep for report.html (default: 32)",
+        help="MiB of solution text to keep for report.html (default: 32); long solutions lose their middle",
     )
     add_grade_arguments(parser)
     add_judge_argument(parser)
@@ -60,6 +60,7 @@ def run(args: argparse.Namespace) -> int:
         stopping=args.stopping,
         seed=args.seed,
         page_mb=0 if args.output is None else args.page_mb,
+        checksums=args.json or args.output is not None,
         progress=not args.quiet,
         **sample_options(args),
     )

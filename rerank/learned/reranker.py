@@ -20,7 +20,7 @@ from quorum.reranking.learned.storage import StoredReranker, read_reranker, writ
 from quorum.reranking.learned.subsets import Subsets
 from quorum.reranking.learned.vote_features import VOTE_FEATURES, answer_table
 from quorum.reranking.selector import CandidateSet, Needs, Ranking, Selector, candidate_set, rank_by_confidence
-from quorum.types import Candidate
+from quorum.types import Candidate, FloatArray
 
 DECIMALS = 9  # of probabilities, so that equal answers stay tied
 MAX_WHOLE_OF_VERSION_1 = 16_000  # characters; such files learned from whole texts, without the reasoning
@@ -80,10 +80,15 @@ class Reranker(StoredReranker):
         return self.solution_model is not None
 
     @property
+    def answer_weights(self) -> dict[str, float]:
+        """The weights that rank the answers, without those of "no answer is right"."""
+        return {name: weight for name, weight in self.weights.items() if name not in NONE_FEATURES}
+
+    @property
     def features(self) -> list[str]:
         """The names of all features that it computes for answers and solutions."""
         alone = () if self.solution_model is None else self.solution_model.weights
-        return [name for name in dict.fromkeys((*self.weights, *alone)) if name not in NONE_FEATURES]
+        return list(dict.fromkeys((*self.answer_weights, *alone)))
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         """P(correct) of each solution alone; 0 without an answer.
@@ -117,13 +122,9 @@ class Reranker(StoredReranker):
     def rank(self, candidates: CandidateSet) -> Ranking:
         """Rank the answers to a problem by the probability that they are right."""
         solutions = self._solutions(candidates.problem, candidates.candidates, candidates.labels)
-        samples, model = Samples([solutions], self.features), self.solution_model
-        weights = {name: weight for name, weight in self.weights.items() if name not in NONE_FEATURES}
-        whole = Subsets.whole(samples)
-        table_AF = answer_table(whole, list(weights))
-        alone_S = np.zeros(len(samples.candidates)) if model is None else model.logits(samples)
-        evidence = Evidence(whole, table_AF @ np.array(list(weights.values())), alone_S)
-        probs = answer_probs(evidence, self.weights).round(DECIMALS).tolist()
+        whole, model = Subsets.whole(samples := Samples([solutions], self.features)), self.solution_model
+        table_AF = answer_table(whole, list(self.answer_weights))
+        probs = self.answer_probs(whole, table_AF).round(DECIMALS).tolist()
         caveat = _caveat(self.scope.outside(solutions, self.features))
         ranking = rank_by_confidence(candidates, probs, "uncalibrated" if caveat else "calibrated")
         scores = [0.0 if label is None else probs[label] for label in candidates.labels]
@@ -133,10 +134,17 @@ class Reranker(StoredReranker):
             ranking,
             scores=tuple(None if label is None else x for label, x in zip(candidates.labels, scores, strict=True)),
             caveat=caveat,
-            explanation=explain(samples, whole.sample_A, table_AF, weights, ranking.answers[0].label)
+            explanation=explain(samples, whole.sample_A, table_AF, self.answer_weights, ranking.answers[0].label)
             if probs
             else None,
         )
+
+    def answer_probs(self, subsets: Subsets, table_AF: FloatArray) -> FloatArray:
+        """The probability that each answer is right, from its features in the order of `answer_weights`."""
+        samples, model = subsets.samples, self.solution_model
+        alone_S = np.zeros(len(samples.candidates)) if model is None else model.logits(samples)
+        logits_A = table_AF @ np.array(list(self.answer_weights.values()))
+        return answer_probs(Evidence(subsets, logits_A, alone_S), self.weights)
 
     def shift_note(self, problems: Iterable[tuple[str, Sequence[Candidate]]]) -> str | None:
         """A warning if many problems, each with its candidates, differ on average from those that it learned from."""

@@ -13,6 +13,10 @@ from quorum.reranking.strategies import STRATEGIES, Cluster, Selection
 from quorum.types import Candidate
 
 MAX_SAMPLES = 64  # listed per problem; its answers and votes count all samples
+MAX_TYPESET_CHARS = 4_000_000  # of solutions with formulas and marked calculations, which take seconds per million
+LONG = 6_000  # characters of a solution, above which only its end is typeset, and only for the most frequent answers
+TYPESET_END = 1_500
+NUM_TYPESET_ANSWERS = 3
 MAX_LISTED_SAMPLES = 200_000  # on the page, about 25 bytes each plus their texts
 
 
@@ -50,13 +54,15 @@ def page_data(
     names = dict.fromkeys(c.model for run in runs for p in run for c in _listed(p) if c.model is not None)
     models = {name: number for number, name in enumerate(names)}
 
+    max_chars = MAX_TYPESET_CHARS // max(1, len(problems) + len(others))
+
     def complete() -> Iterator[dict[str, Any]]:
         for i, problem in enumerate(problems):
-            entry = entries[0][i] | {"samples": _samples(problem, formulas, models)}
+            entry = entries[0][i] | {"samples": _samples(problem, formulas, models, max_chars)}
             if choices and problem.problem.id in choices:
                 entry["reranker"] = _choice(problem, choices[problem.problem.id])
             if others:
-                entry["other"] = entries[1][i] | {"samples": _samples(others[i], formulas, models)}
+                entry["other"] = entries[1][i] | {"samples": _samples(others[i], formulas, models, max_chars)}
             yield entry
 
     return {
@@ -99,17 +105,18 @@ def _listed(problem: GradedProblem) -> Sequence[Candidate]:
     return problem.candidates[:MAX_SAMPLES]
 
 
-def _samples(problem: GradedProblem, formulas: Formulas, models: Mapping[str, int]) -> list[list[Any]]:
+def _samples(problem: GradedProblem, formulas: Formulas, models: Mapping[str, int], max_chars: int) -> list[list[Any]]:
     """The first candidates as [sample, cluster or null, score, model, text or null if it was not kept]."""
     clusters = _by_votes(problem.clusters)
     place = {candidate.sample: i for i, cluster in enumerate(clusters) for candidate in cluster.candidates}
+    starts = _typeset_from(problem, clusters, max_chars)
     return [
         [
             c.sample,
             place.get(c.sample),
             None if c.score is None else round(c.score, 6),
             None if c.model is None else models[c.model],
-            _text(c.generation, formulas),
+            _text(c.generation, formulas, starts.get(c.sample)),
         ]
         for c in _listed(problem)
     ]
@@ -122,8 +129,27 @@ def _choice(problem: GradedProblem, choice: HeldOutChoice) -> list[Any]:
     return [number, choice.explanation]
 
 
-def _text(generation: str, formulas: Formulas) -> Marked | None:
-    return marked_segments(generation, formulas) if generation else None
+def _typeset_from(problem: GradedProblem, clusters: Sequence[Cluster], max_chars: int) -> dict[int, int]:
+    """Where typesetting starts in the solutions that get it, by sample. One solution of each answer comes first."""
+    ranks = {cluster.first_sample: rank for rank, cluster in enumerate(clusters)}
+    lengths = dict(zip((c.sample for c in problem.candidates), problem.num_chars, strict=False))
+    starts = {}
+    for candidate in sorted(_listed(problem), key=lambda c: ranks.get(c.sample, len(ranks))):
+        text, start = candidate.generation, 0
+        if max(lengths.get(candidate.sample, 0), len(text)) > LONG and len(text) > TYPESET_END:
+            if ranks.get(candidate.sample, NUM_TYPESET_ANSWERS) >= NUM_TYPESET_ANSWERS:
+                continue
+            start = max(text.find("\n\n", -TYPESET_END), len(text) - TYPESET_END)
+        if max_chars >= 0:
+            starts[candidate.sample] = start
+            max_chars -= len(text) - start
+    return starts
+
+
+def _text(generation: str, formulas: Formulas, start: int | None) -> Marked | None:
+    if start is None or not generation:
+        return [generation] if generation else None
+    return [*filter(None, [generation[:start]]), *marked_segments(generation[start:], formulas)]
 
 
 def _by_votes(clusters: Sequence[Cluster]) -> list[Cluster]:
