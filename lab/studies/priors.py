@@ -2,19 +2,19 @@
 
     python -m quorum.lab.studies.priors
 
-Only solutions under Apache-2.0 or MIT teach them. `sample_sets.py` and `zero_eval.py` say where these come from.
+Only solutions under Apache-2.0 or MIT teach them. `reranker_sets.py` and `zero_eval.py` say where these come from.
 """
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
 from importlib.resources import files
 from pathlib import Path
 from typing import Any, get_args
 
 import numpy as np
 
-from quorum.lab.studies.sample_sets import graded_set
+from quorum.lab.studies.reranker_sets import WORD_PROBLEMS as WORD_SETS
+from quorum.lab.studies.reranker_sets import dataset
 from quorum.lab.studies.zero_eval import BY_ACCURACY, graded_group
 from quorum.reranking.grading import GradedProblem
 from quorum.reranking.learned.confidence import NONE_FEATURES
@@ -25,9 +25,8 @@ from quorum.reranking.learned.softmax import Groups, Prior, Regression
 from quorum.reranking.learned.training import calibration
 
 OUTPUT = Path(str(files("quorum.reranking.learned"))) / "priors.json"
-WORD_SETS = ("mistral", "chatgpt", "llama", "svamp", "gpt3", "qwen")
-MATH_SETS = ("amc_aime70_llama32_3b_rl_k50", "math100_llama31_8b_k32", "math100_llama32_3b_k16")
-CALIBRATION_SETS = ("mistral", "qwen", "math100_llama31_8b_k32")
+MATH_SETS = ("llama_rl", "llama_8b", "llama_3b")
+CALIBRATION_SETS = ("mistral", "qwen", "llama_8b")
 # These gain nothing on word problems.
 ONLY_MATHEMATICS = ("small", "large", "mentioned", "prose", "doubts", "code")
 NUM_MODELS = 10  # that vote together; of similar accuracy, so that the features do not learn to recognize the best one
@@ -37,23 +36,12 @@ MIN_STD = 0.05
 
 def main() -> None:
     models = [BY_ACCURACY[first : first + NUM_MODELS] for first in range(0, len(BY_ACCURACY), NUM_MODELS)]
-    sets = {
-        WORD_PROBLEMS: [Dataset(texts_only(graded_set(name))) for name in WORD_SETS],
-        MATHEMATICS: [
-            Dataset(texts_only(problems)) for problems in (*map(graded_set, MATH_SETS), *map(graded_group, models))
-        ],
-    }
-    priors = learn_priors(sets)
+    mathematics = [*map(dataset, MATH_SETS), *(Dataset(graded_group(group)) for group in models)]
+    priors = learn_priors({WORD_PROBLEMS: list(map(dataset, WORD_SETS)), MATHEMATICS: mathematics})
     shipped().update(priors)
-    priors["calibration"] = learn_calibration(graded_set(name) for name in CALIBRATION_SETS)
+    priors["calibration"] = learn_calibration(dataset(name).problems for name in CALIBRATION_SETS)
     OUTPUT.write_text(json.dumps(priors, indent=1) + "\n")
     print(OUTPUT)
-
-
-def texts_only(problems: Iterable[GradedProblem]) -> list[GradedProblem]:
-    """The problems without the scores, token counts and models of their samples."""
-    nothing: dict[str, Any] = dict.fromkeys(("score", "model", "num_tokens", "token_prob", "tail_prob"))
-    return [replace(p, candidates=tuple(replace(c, **nothing) for c in p.candidates)) for p in problems]
 
 
 def learn_priors(sets: Mapping[str, Sequence[Dataset]]) -> dict[str, Any]:
@@ -78,8 +66,8 @@ def learn_calibration(sets: Iterable[Sequence[GradedProblem]]) -> dict[str, floa
     """The mean weights of "no answer is right" over some sets."""
     found = []
     for problems in sets:
-        data = Dataset(texts_only(p for p in problems if half_of(p.problem.text) == SAVED_HALF))
-        found.append(list(calibration(CrossValidation(data), {})[1].values()))
+        data = Dataset([problem for problem in problems if half_of(problem.problem.text) == SAVED_HALF])
+        found.append(list(calibration(CrossValidation(data, max_level=0), {})[1].values()))
     return _named(list(NONE_FEATURES), np.mean(found, axis=0))
 
 

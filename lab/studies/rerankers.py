@@ -1,31 +1,35 @@
-"""Measure rerankers on problems that they did not learn from, and print the tables in docs/results.md.
+"""Measure rerankers on held-out problems, and print the tables of docs/reranker.md.
 
-    QUORUM_TEST_DATA=FOLDER ZERO_EVAL=FOLDER python -m quorum.lab.studies.rerankers
+    python -m quorum.lab.studies.rerankers [gains] [calibration] [few] [scores]
 
-Without ZERO_EVAL (see `zero_eval.py`), the table about MATH is left out. Each set is split in halves by problem. The
-shipped starting weights and every decision come from first halves; the tables measure on second halves. Samples do not
-say which model wrote them, except in the column that shows what this adds.
+A reranker does not know which model wrote a solution, except in the column that shows what this adds.
 """
 
-import os
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
-from functools import cache
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from unittest.mock import patch
 
 import numpy as np
 
 from quorum.lab.studies import zero_eval
 from quorum.lab.studies.comparison import gain
+from quorum.lab.studies.priors import learn_priors
+from quorum.lab.studies.reranker_sets import GYM, RECENT_MODELS, WORD_PROBLEMS, dataset, graded_set, title, without
 from quorum.lab.studies.results import STUDY, estimates
-from quorum.lab.studies.sample_sets import SETS, graded_half, graded_set, is_first
-from quorum.lab.studies.start import ONLY_MATHEMATICS
-from quorum.reranking.grading import GradedProblem
-from quorum.reranking.learned.checks import CHECKS
-from quorum.reranking.learned.training import example_of, facts_of, outcome, train
-from quorum.reranking.learned.weights import NONE_CHECKS, Example, learn, scale_of
+from quorum.reranking.formatting import percent, points
+from quorum.reranking.learned import priors
+from quorum.reranking.learned.cross_validation import CrossValidation, chance_right, cross_validate
+from quorum.reranking.learned.dataset import MODEL_LEVEL, Dataset
+from quorum.reranking.learned.priors import SAVED_HALF, shipped
+from quorum.reranking.learned.reranker import Reranker
+from quorum.reranking.learned.training import train
 from quorum.reranking.strategies import WEIGHTED_VOTE
 from quorum.types import FloatArray
 
+CALIBRATED = ("mistral", "chatgpt", "llama", "svamp", "qwen", "qwen_train", "llama_gsm8k", "llama_8b", "qwen3_small")
+SIZES = (1, 2, 4, 8, None)  # None is all samples
+RISKS = (0.1, 0.2)
+NUM_PROBLEMS, NUM_DRAWS = (25, 100), 4
 # A set, what scored it, and a file with the scores if they are not the set's own. Those of programs are from
 # `quorum score --evaluator programs:MODEL`, for four solutions to each problem with right and wrong ones among them.
 SCORED = (
@@ -33,141 +37,121 @@ SCORED = (
     ("qwen", "a probe", None),
     ("qwen", "programs by the same model", STUDY / "programs.jsonl.gz"),
 )
-SIZES = (25, 50, 100, 200, 400)
-WORD_CHECKS = [name for name in (*CHECKS, *NONE_CHECKS) if name not in ONLY_MATHEMATICS]
-GROUPS = {
-    "whether calculations are right": ("slip", "wrong_calculation", "share_wrong", "corrected_votes"),
-    "which numbers are used": (
-        "unknown_number", "share_unknown", "unused_results", "mentions", "uses", "uses_all", "given",
-    ),
-    "results that other solutions find, too": ("agreement", "on_the_way", "passes_others", "rounded_votes", "far_off"),
-    "the form of the answer": ("whole", "negative", "zero", "length", "no_number", "decimals"),
-    "the form of the solution": (
-        "no_calculation", "num_calculations", "ends_in_answer", "calculates_answer", "one_step", "longer", "wordier",
-        "cut_off", "repeats",
-    ),
-}  # fmt: skip
 
 
-def main_table() -> Iterator[str]:
-    """The gain on every set."""
-    yield "| solutions by | problems | majority vote, % | reranker | knowing which model wrote each solution |"
-    yield "| --- | ---: | ---: | --- | --- |"
-    for name, found in SETS.items():
-        learned, tested = half(name, 0), half(name, 1)
-        right_P, vote_P = results(learned, tested)
-        models = {c.model for problem in graded_half(name, 1) for c in problem.candidates}
-        knowing = gain(*results(graded_half(name, 0), graded_half(name, 1))) if len(models) > 1 else ""
-        yield f"| {found.title} | {len(tested)} | {100 * vote_P.mean():.1f} | {gain(right_P, vote_P)} | {knowing} |"
-
-
-def mathematics_table() -> Iterator[str]:
-    """The gain on MATH. The last row averages the groups for each problem."""
-    yield "| solutions by | problems | majority vote, % | reranker | knowing which model wrote each solution |"
-    yield "| --- | ---: | ---: | --- | --- |"
-    found = []
-    for title, models in zero_eval.GROUPS.items():
-        learned, tested = (zero_eval.graded_group(models, part) for part in (0, 1))
-        found.append((*results(unnamed(learned), unnamed(tested)), *results(learned, tested)))
-        yield mathematics_row(title, *found[-1])
-    yield mathematics_row("average", *np.mean(found, axis=0))
-
-
-def mathematics_row(title: str, right_P: FloatArray, vote_P: FloatArray, knowing_P: FloatArray, _: FloatArray) -> str:
-    gains = f"{gain(right_P, vote_P)} | {gain(knowing_P, vote_P)}"
-    return f"| {title} | {len(vote_P)} | {100 * vote_P.mean():.1f} | {gains} |"
-
-
-def score_table() -> Iterator[str]:
-    """A reranker that also reads scores, of a probe or of programs."""
-    yield "| solutions by | scores by | W.RR | reranker | reranker that reads the scores |"
-    yield "| --- | --- | --- | --- | --- |"
-    for name, title, scores in SCORED:
-        problems = unnamed(graded_set(name, scores))
-        learned = [problem for problem in problems if is_first(problem)]
-        tested = [problem for problem in problems if not is_first(problem)]
-        both_P, vote_P = results(learned, tested)
-        alone_P, _ = results(without_scores(learned), without_scores(tested))
-        scored_P = estimates(tested)[WEIGHTED_VOTE].values
-        gains = " | ".join(gain(right_P, vote_P) for right_P in (scored_P, alone_P, both_P))
-        yield f"| {SETS[name].title} | {title} | {gains} |"
-
-
-def curve_table() -> Iterator[str]:
-    """The gain with few problems, and with solutions by other generators only."""
-    yield f"| solutions by | others only | {' | '.join(f'{size} problems' for size in SIZES)} |"
-    yield f"| --- |{' ---: |' * (len(SIZES) + 1)}"
-    for name, found in SETS.items():
-        tested = examples(name, 1)
-        others = [example for other in SETS if other != name for example in examples(other, 0)]
-        scale_F = scale_of(others)
-        cells = [points(tested, learn(others, scale_F, np.zeros_like(scale_F)))]
-        for size in SIZES:
-            learned = half(name, 0)[:size]
-            cells.append(difference(*results(learned, half(name, 1))) if len(learned) == size else "")
-        yield f"| {found.title} | {' | '.join(cells)} |"
-
-
-def group_table() -> Iterator[str]:
-    """What is lost without each group of checks."""
-    names = [name for name in SETS if name != "gym"]
-    yield "| without | gain, average over the sets of word problems |"
-    yield "| --- | ---: |"
-    for group, dropped in {"nothing": (), **GROUPS}.items():
-        is_kept_F = np.array([name not in dropped for name in WORD_CHECKS])
-        gains = []
+def gains() -> Iterator[str]:
+    """The cross-validated gain on every set."""
+    head = "problems x samples", "vote, %", "reranker", "with 4 samples", "weighted vote", "knowing the model"
+    for names in (WORD_PROBLEMS, RECENT_MODELS, [*GYM, *zero_eval.GROUPS]):
+        yield from _head("solutions by", *head)
+        means = []
         for name in names:
-            learned, tested = (
-                [replace(example, checks_AF=example.checks_AF[:, is_kept_F]) for example in examples(name, part)]
-                for part in (0, 1)
+            data, knowing = dataset(name), CrossValidation(dataset(name))
+            validation, subsets, whole = knowing.without_models(), data.subsets, slice(len(data.problems))
+            right_Q, vote_Q = validation.outcomes
+            weights_A = subsets.answer_sum(np.concatenate(validation.solution_scores)[subsets.sample_D])
+            weighted_P = chance_right(subsets, weights_A[None], data.is_right_S)[whole]
+            differences = (
+                (right_Q - vote_Q)[whole],
+                (right_Q - vote_Q)[subsets.sizes_Q == 4],
+                weighted_P - vote_Q[whole],
             )
-            scale_F = scale_of(learned)
-            gains.append(float(points(tested, learn(learned, scale_F, np.zeros_like(scale_F)))))
-        yield f"| {group} | {np.mean(gains):+.1f} |"
+            means.append([found.mean() for found in differences])
+            yield _row(
+                title(name),
+                f"{len(data.problems):,} x {round(data.samples.sizes_P.mean())}",
+                percent(vote_Q[whole].mean()),
+                gain(right_Q[whole], vote_Q[whole]),
+                *map(points, means[-1][1:]),
+                points(knowing.gain.points) if data.levels[MODEL_LEVEL] else "",
+            )
+        yield _row("mean", "", "", *map(points, np.mean(means, axis=0)), "")
+        yield _row("median", "", "", *map(points, np.median(means, axis=0)), "") + "\n"
 
 
-def half(name: str, part: int) -> list[GradedProblem]:
-    """Half of a set, without the names of the models."""
-    return unnamed(graded_half(name, part))
+def calibration() -> Iterator[str]:
+    """Confidence against accuracy, and the error rate under --max-risk, on the half that no prior of it has seen."""
+    head = ["solutions by", "trained, tested on", *(f"n = {n}" if n else "all" for n in SIZES)]
+    tables: list[list[str]] = [[] for _ in range(1 + len(RISKS))]
+    for name in CALIBRATED:
+        data = dataset(name)
+        subsets, is_known_P = data.subsets, data.half_P == SAVED_HALF
+        reranker = train(without([data.problems[p] for p in np.flatnonzero(is_known_P)], "model"))
+        confidence_Q, right_Q = _applied(reranker, data)
+        risk_Q = np.array(
+            [reranker.risk_bounds.risk(*pair) for pair in zip(confidence_Q, subsets.sizes_Q, strict=True)]
+        )
+        cells: list[list[str]] = [[] for _ in tables]
+        for n in SIZES:
+            is_used_Q = (subsets.sizes_Q == (n or data.samples.sizes_P.max())) & ~is_known_P[subsets.problem_Q]
+            has_answer_Q = is_used_Q & (subsets.num_answers_Q > 0)
+            cells[0].append(f"{percent(confidence_Q[has_answer_Q].mean())} / {percent(right_Q[has_answer_Q].mean())}")
+            for row, risk in zip(cells[1:], RISKS, strict=True):
+                given_Q = right_Q[has_answer_Q & (risk_Q <= risk)]
+                row.append(
+                    f"{1 - given_Q.mean():.0%} of {len(given_Q) / is_used_Q.sum():.0%}" if len(given_Q) else "none"
+                )
+        for table, row in zip(tables, cells, strict=True):
+            table.append(_row(title(name), f"{is_known_P.sum()}, {(~is_known_P).sum()}", *row))
+    captions = "confidence / accuracy", *(f"--max-risk {risk}: wrong, of the share answered" for risk in RISKS)
+    for caption, table in zip(captions, tables, strict=True):
+        yield from (caption, "", *_head(*head), *table, "")
 
 
-def unnamed(problems: Sequence[GradedProblem]) -> list[GradedProblem]:
-    return [replace(p, candidates=tuple(replace(c, model=None) for c in p.candidates)) for p in problems]
+def few() -> Iterator[str]:
+    """The gain from few problems, with a prior that has seen neither the set nor the tested problems."""
+    yield from _head("solutions by", "the prior alone", *(f"{number} problems" for number in NUM_PROBLEMS))
+    stream, means = np.random.default_rng(0), []
+    for name in WORD_PROBLEMS:
+        data = dataset(name)
+        others = learn_priors({priors.WORD_PROBLEMS: [dataset(other) for other in WORD_PROBLEMS if other != name]})
+        found = [_gain_on_other_half(Reranker(others["answers"][priors.WORD_PROBLEMS][SAVED_HALF]), data)]
+        known = np.flatnonzero(data.half_P == SAVED_HALF)
+        with patch.dict(shipped(), {part: shipped()[part] | others[part] for part in others}):
+            for number in NUM_PROBLEMS:
+                draws = (stream.permutation(known)[:number] for _ in range(NUM_DRAWS if number < len(known) else 1))
+                rerankers = (train(without([data.problems[p] for p in drawn], "model")) for drawn in draws)
+                found.append(float(np.mean([_gain_on_other_half(reranker, data) for reranker in rerankers])))
+        means.append(found)
+        yield _row(title(name), *map(points, found))
+    yield _row("mean", *map(points, np.mean(means, axis=0)))
 
 
-def without_scores(problems: Sequence[GradedProblem]) -> list[GradedProblem]:
-    return [replace(p, candidates=tuple(replace(c, score=None) for c in p.candidates)) for p in problems]
+def scores() -> Iterator[str]:
+    """A reranker that also reads scores, of a probe or of programs."""
+    yield from _head("solutions by", "scores by", "problems", "weighted vote", "reranker", "reranker with the scores")
+    for name, scorer, path in SCORED:
+        problems = without(graded_set(name, path), "model")
+        alone_Q, vote_Q = cross_validate(without(problems, "score")).outcomes
+        found = estimates(problems)[WEIGHTED_VOTE].values, alone_Q, cross_validate(problems).outcomes[0]
+        cells = (gain(values[: len(problems)], vote_Q[: len(problems)]) for values in found)
+        yield _row(title(name), scorer, str(len(problems)), *cells)
 
 
-@cache
-def examples(name: str, part: int) -> list[Example]:
-    """The checks that word problems use, for half of a set."""
-    is_used_F = np.isin((*CHECKS, *NONE_CHECKS), WORD_CHECKS)
-    found = [example_of(problem, ()) for problem in half(name, part)]
-    return [replace(example, checks_AF=example.checks_AF[:, is_used_F]) for example in found]
+def _applied(reranker: Reranker, data: Dataset) -> tuple[FloatArray, FloatArray]:
+    """The confidence of a reranker on each subset, and the chance that it is right."""
+    table_AF = data.answers_AF[:, [data.names.index(name) for name in reranker.answer_weights]]
+    probs_A = reranker.answer_probs(data.subsets, table_AF)
+    return data.subsets.subset_max(probs_A), chance_right(data.subsets, np.log(probs_A)[None], data.is_right_S)
 
 
-def results(learned: Sequence[GradedProblem], tested: Sequence[GradedProblem]) -> tuple[FloatArray, FloatArray]:
-    """Whether a reranker and the vote are right on each problem."""
-    facts = facts_of(learned)
-    weights = train(learned).weights
-    weights_F = np.array([weights.get(name, 0.0) for name in (*CHECKS, *facts, *NONE_CHECKS)])
-    found = np.array([outcome(example_of(problem, facts), weights_F) for problem in tested])
-    return found[:, 0], found[:, 1]
+def _gain_on_other_half(reranker: Reranker, data: Dataset) -> float:
+    vote_Q = chance_right(data.subsets, data.subsets.votes_A[None], data.is_right_S)
+    return float((_applied(reranker, data)[1] - vote_Q)[np.flatnonzero(data.half_P != SAVED_HALF)].mean())
 
 
-def points(tested: Sequence[Example], weights_F: FloatArray) -> str:
-    found = np.array([outcome(example, weights_F) for example in tested])
-    return difference(found[:, 0], found[:, 1])
+def _head(*cells: str) -> Sequence[str]:
+    return _row(*cells), _row("---", *["---:"] * (len(cells) - 1))
 
 
-def difference(values: FloatArray, others: FloatArray) -> str:
-    return f"{100 * (values.mean() - others.mean()):+.1f}"
+def _row(*cells: str) -> str:
+    return f"| {' | '.join(cells)} |"
 
+
+TABLES: dict[str, Callable[[], Iterator[str]]] = {table.__name__: table for table in (gains, calibration, few, scores)}
 
 if __name__ == "__main__":
-    mathematics = (mathematics_table,) if os.environ.get("ZERO_EVAL") else ()
-    for table in (main_table, *mathematics, score_table, curve_table, group_table):
-        for line in table():
+    for wanted in sys.argv[1:] or TABLES:
+        for line in TABLES[wanted]():
             print(line, flush=True)
         print()

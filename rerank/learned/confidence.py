@@ -3,7 +3,7 @@
 The answers compete in a softmax with one more row, "no answer is right". Its features know the number of samples, so
 one sample does not count as a unanimous vote. Calibration learns their weights and a temperature from held-out logits.
 
-Shapes: see `subsets.py`; F features.
+Shapes: see `subsets.py`; F features, N numbers of samples.
 """
 
 from collections.abc import Mapping
@@ -19,7 +19,9 @@ from quorum.types import FloatArray
 
 L2 = 2.0
 INTERCEPT_STD = 0.05  # leaves the intercept nearly free
-MIN_TEMPERATURE = 0.05  # keeps the order of the answers
+MIN_SLOPE = 0.05  # keeps the order of the logits
+NUM_STEPS = 6
+_BY_SIZE = ("none", "none_few", "none_log_n")
 
 
 class Evidence(NamedTuple):
@@ -98,8 +100,29 @@ def calibrate(
     mean_F = np.array([1.0, *(prior.get(name, 0.0) for name in NONE_FEATURES)])
     std_F = np.array([2.0, INTERCEPT_STD, *none_QF[:, 1:].std(axis=0).clip(min=0.2)])
     factor, *weights = Regression(groups.informative(), Prior(mean_F, std_F, L2)).fit().tolist()
-    found, factor = dict(zip(NONE_FEATURES, weights, strict=True)), max(factor, MIN_TEMPERATURE)
+    found, factor = dict(zip(NONE_FEATURES, weights, strict=True)), max(factor, MIN_SLOPE)
     return factor, found | {"none_best": found["none_best"] / factor}
+
+
+def match_accuracy(evidence: Evidence, weights: Mapping[str, float], right_Q: FloatArray) -> dict[str, float]:
+    """Shift "no answer is right" until the mean confidence at each number of samples is the held-out accuracy.
+
+    `calibrate` sees the logits of the folds. Those of the final weights differ a little, and this removes the bias.
+    """
+    subsets, found = evidence.subsets, dict(weights)
+    size_Q = np.unique(subsets.sizes_Q, return_inverse=True)[1]
+    by_size_QF = np.column_stack([NONE_FEATURES[name].function(evidence) for name in _BY_SIZE])
+    scale_N = np.bincount(size_Q) ** -0.5
+    for _ in range(NUM_STEPS):  # of the Gauss-Newton method, with damping
+        probs_A = answer_probs(evidence, found)
+        best_Q = subsets.subset_max(probs_A)
+        slope_Q = best_Q * (1 - subsets.subset_sum(probs_A))
+        slopes_FN = np.array([np.bincount(size_Q, slope_Q * x_Q) for x_Q in by_size_QF.T]) * scale_N
+        excess_N = np.bincount(size_Q, best_Q - right_Q) * scale_N
+        step_F = np.linalg.solve(slopes_FN @ slopes_FN.T + np.eye(len(_BY_SIZE)), slopes_FN @ excess_N)
+        for name, step in zip(_BY_SIZE, (step_F / max(1.0, abs(step_F).max())).tolist(), strict=True):
+            found[name] += step
+    return found
 
 
 def platt(logits_S: FloatArray, is_right_S: BoolArray, importance_S: FloatArray) -> tuple[float, float]:
@@ -112,4 +135,4 @@ def platt(logits_S: FloatArray, is_right_S: BoolArray, importance_S: FloatArray)
     is_right_R, sizes_S = np.column_stack([is_right_S, ~is_right_S]).ravel(), np.full(len(logits_S), 2)
     groups = Groups(features_S2F.reshape(-1, 2), is_right_R, sizes_S, np.zeros_like(sizes_S), importance_S)
     slope, intercept = Regression(groups, Prior(np.array([1.0, 0.0]), np.array([1.0, INTERCEPT_STD]), L2)).fit()
-    return max(float(slope), MIN_TEMPERATURE), float(intercept)
+    return max(float(slope), MIN_SLOPE), float(intercept)

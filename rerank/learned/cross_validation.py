@@ -43,12 +43,15 @@ class HeldOutChoice:
 class CrossValidation:
     """Rerankers that are each trained without some problems. Results are computed when they are first asked for.
 
+    Args:
+        max_level: of the features to use; see `Dataset.levels`.
+
     Attributes:
         problems: those that are measured.
     """
 
-    def __init__(self, data: Dataset, *, seed: int = 0) -> None:
-        self.data, self.problems, self._seed = data, data.problems, seed
+    def __init__(self, data: Dataset, *, seed: int = 0, max_level: int = MODEL_LEVEL) -> None:
+        self.data, self.problems, self._seed, self._max_level = data, data.problems, seed, max_level
         self._fold_KP = split(data.half_P, seed=seed)
 
     @cached_property
@@ -66,18 +69,23 @@ class CrossValidation:
 
     @cached_property
     def _weights(self) -> HeldOutWeights:
-        return self.answer_learner.held_out()
+        return self.answer_learner.held_out(self._max_level)
 
     @cached_property
     def answer_logits_KA(self) -> FloatArray:
-        """The held-out logits of the answers in `data.subsets`."""
-        subsets = self.data.subsets
-        return self._weights.logits(self.data.answers_AF, subsets.problem_Q[subsets.subset_A])
+        """The held-out logits of the answers in `data.subsets`; 0 for an average answer.
+
+        A softmax leaves the level of its logits open, and without centering it would differ from fold to fold.
+        """
+        subsets, table_AF = self.data.subsets, self.data.answers_AF
+        return self._weights.logits(table_AF - table_AF.mean(axis=0), subsets.problem_Q[subsets.subset_A])
 
     @cached_property
     def solution_logits_S(self) -> FloatArray:
         """The held-out logit of each solution alone."""
-        logits_KS = self.solution_learner.held_out().logits(self.data.solutions_SF, self.data.samples.problem_S)
+        logits_KS = self.solution_learner.held_out(self._max_level).logits(
+            self.data.solutions_SF, self.data.samples.problem_S
+        )
         logits_S: FloatArray = logits_KS.mean(axis=0)
         return logits_S
 
@@ -147,6 +155,7 @@ class CrossValidation:
     def gain(self) -> Gain:
         """The reranker against the majority vote, with all samples of each problem."""
         reranker_P, vote_P = (values_Q[: len(self.problems)] for values_Q in self.outcomes)
+        knows_models = self._max_level == MODEL_LEVEL and self.data.levels[MODEL_LEVEL]
         found = compare(reranker_P, vote_P, seed=self._seed)
         return Gain(
             points=found.difference,
@@ -156,13 +165,14 @@ class CrossValidation:
             reranker=float(reranker_P.mean()),
             num_problems=len(vote_P),
             p_value=found.p_value,
-            without_models=self._without_models(vote_P) if self.data.levels[MODEL_LEVEL] else None,
+            without_models=self.without_models().gain.points if knows_models else None,
         )
 
-    def _without_models(self, vote_P: FloatArray) -> float:
-        whole, weights = Subsets.whole(self.data.samples), self.answer_learner.held_out(max_level=MODEL_LEVEL - 1)
-        logits_KA = weights.logits(self.data.answers_AF[: len(whole.votes_A)], whole.subset_A)
-        return float((chance_right(whole, logits_KA, self.data.is_right_S) - vote_P).mean())
+    def without_models(self) -> "CrossValidation":
+        """The same for rerankers that do not know which model wrote a solution."""
+        found = CrossValidation(self.data, seed=self._seed, max_level=MODEL_LEVEL - 1)
+        found.answer_learner = self.answer_learner
+        return found
 
     @cached_property
     def choices(self) -> dict[str, HeldOutChoice]:

@@ -72,7 +72,7 @@ class Learner:
                 self._losses_HP[choice, is_held_P] = losses_P[is_held_P]
             self._regressions.clear()  # each has its own copy of the features
 
-    def held_out(self, *, max_level: int | None = None) -> HeldOutWeights:
+    def held_out(self, max_level: int | None = None) -> HeldOutWeights:
         """The weights for each problem in each split."""
         weights, row_KP = list[FloatArray](), np.zeros_like(self._fold_KP)
         for fold_P, row_P in zip(self._fold_KP, row_KP, strict=True):

@@ -133,6 +133,7 @@ class Reranker(StoredReranker):
         return replace(
             ranking,
             scores=tuple(None if label is None else x for label, x in zip(candidates.labels, scores, strict=True)),
+            risk=self.risk_bounds.risk(max(probs), len(scores)) if probs else None,
             caveat=caveat,
             explanation=explain(samples, whole.sample_A, table_AF, self.answer_weights, ranking.answers[0].label)
             if probs
@@ -159,7 +160,7 @@ class Reranker(StoredReranker):
         return Solutions(problem.strip(), candidates, excerpts, labels)
 
 
-_NEWER = ("solution_model", "scope")  # fields that the records of version 1 lack
+_NEWER = ("solution_model", "scope", "risk_bounds")  # fields that the records of version 1 lack
 
 
 def _caveat(reason: str | None) -> str | None:

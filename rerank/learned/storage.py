@@ -1,7 +1,7 @@
 """The file of a reranker: JSON with the weight and the meaning of each feature.
 
-Version 1 has weights for answers only, under the key `checks`. Version 2 adds the model of single solutions and the
-scope.
+Version 1 has weights for answers only, under the key `checks`. Version 2 adds the model of single solutions, the
+scope and the bounds of the risk.
 """
 
 import json
@@ -16,6 +16,7 @@ from quorum.models.model_folder import RERANKER
 from quorum.reranking.learned.columns import column_feature
 from quorum.reranking.learned.confidence import NONE_FEATURES
 from quorum.reranking.learned.gain import Gain
+from quorum.reranking.learned.risk import THRESHOLDS, RiskBounds
 from quorum.reranking.learned.scope import Range, Scope, is_measure
 from quorum.reranking.learned.solution_features import SOLUTION_FEATURES
 from quorum.reranking.learned.solution_model import SolutionModel
@@ -39,6 +40,7 @@ class StoredReranker:
         learned_from: the number of problems and samples, the models, the prior, and a digest of the samples.
         solution_model: scores a single solution; None in a file of version 1.
         scope: where its confidence is calibrated.
+        risk_bounds: the error rates of confident answers.
     """
 
     weights: dict[str, float]
@@ -47,6 +49,7 @@ class StoredReranker:
     learned_from: dict[str, Any] = field(default_factory=dict)
     solution_model: SolutionModel | None = None
     scope: Scope = field(default_factory=Scope)
+    risk_bounds: RiskBounds = field(default_factory=RiskBounds)
 
 
 def write_reranker(reranker: StoredReranker, path: Path) -> None:
@@ -63,6 +66,7 @@ def write_reranker(reranker: StoredReranker, path: Path) -> None:
         features = {name: {"weight": weight, "mean": model.means[name]} for name, weight in model.weights.items()}
         fields["solution"] = {"slope": model.slope, "intercept": model.intercept, "features": features}
         fields["scope"] = asdict(reranker.scope)
+        fields["risk"] = {"thresholds": THRESHOLDS, "bounds": reranker.risk_bounds.by_size}
     with atomic_file(path) as file:
         file.write(json.dumps(fields, indent=1).encode() + b"\n")
 
@@ -96,6 +100,7 @@ def _reranker(fields: Mapping[str, Any]) -> StoredReranker:
         learned_from=learned_from,
         solution_model=None if is_old else _solution_model(fields["solution"]),
         scope=_old_scope(learned_from) if is_old else _scope(fields["scope"]),
+        risk_bounds=RiskBounds() if is_old else _risk_bounds(fields["risk"]),
     )
 
 
@@ -115,6 +120,13 @@ def _scope(fields: Mapping[str, Any]) -> Scope:
         if is_measure(name)
     }
     return Scope(int(fields["min_samples"]), int(fields["max_samples"]), tuple(map(str, fields["models"])), ranges)
+
+
+def _risk_bounds(fields: Mapping[str, Any]) -> RiskBounds:
+    found = {int(n): tuple(_number(x, "a bound of the risk") for x in row) for n, row in fields["bounds"].items()}
+    if any(len(row) != len(THRESHOLDS) for row in found.values()):
+        raise ValueError(f"there must be {len(THRESHOLDS)} bounds of the risk for each number of samples")
+    return RiskBounds(found)
 
 
 def _old_scope(learned_from: Mapping[str, Any]) -> Scope:

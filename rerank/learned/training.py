@@ -7,11 +7,12 @@ from collections.abc import Sequence
 import numpy as np
 
 from quorum.reranking.grading import GradedProblem
-from quorum.reranking.learned.confidence import Evidence, calibrate
-from quorum.reranking.learned.cross_validation import CrossValidation, cross_validate
+from quorum.reranking.learned.confidence import Evidence, answer_probs, calibrate, match_accuracy
+from quorum.reranking.learned.cross_validation import CrossValidation, chance_right, cross_validate
 from quorum.reranking.learned.dataset import Dataset
 from quorum.reranking.learned.priors import VOTES_ONLY, shipped
 from quorum.reranking.learned.reranker import Reranker
+from quorum.reranking.learned.risk import RiskBounds
 from quorum.reranking.learned.scope import Scope
 from quorum.reranking.learned.solution_model import SolutionModel
 from quorum.types import FloatArray
@@ -42,8 +43,15 @@ def train_validated(validation: CrossValidation) -> Reranker:
     if chosen.name == VOTES_ONLY:
         weights_F = np.where(np.isnan(chosen.priors[0].mean_F), 0.0, weights_F.clip(min=MIN_VOTE_WEIGHT))
     factor, none_weights = calibration(validation, shipped()["calibration"])
-    weights = _named([*data.names, *none_weights], np.append(factor * weights_F, list(none_weights.values())))
-    alone = _named(data.solution_names, validation.solution_learner.fit()[1])
+    logits_A, solution_weights_F = factor * (data.answers_AF @ weights_F), validation.solution_learner.fit()[1]
+    level = float(logits_A.mean()) * (1 - none_weights["none_best"])  # calibration saw centered logits
+    final = match_accuracy(
+        Evidence(data.subsets, logits_A, data.solutions_SF @ solution_weights_F),
+        none_weights | {"none": none_weights["none"] + level},
+        validation.outcomes[0],
+    )
+    weights = _named([*data.names, *final], np.append(factor * weights_F, list(final.values())))
+    alone = _named(data.solution_names, solution_weights_F)
     means = {
         name: _rounded(mean) for name, mean in zip(data.solution_names, data.means_F, strict=True) if name in alone
     }
@@ -61,6 +69,7 @@ def train_validated(validation: CrossValidation) -> Reranker:
         },
         solution_model=SolutionModel(alone, means, *map(_rounded, validation.platt_scaling)),
         scope=scope,
+        risk_bounds=_risk_bounds(validation, factor, none_weights),
     )
 
 
@@ -70,6 +79,14 @@ def calibration(validation: CrossValidation, prior: dict[str, float]) -> tuple[f
     evidence = Evidence(data.subsets, validation.answer_logits_KA[0], validation.solution_logits_S)
     importance_Q = data.importance_Q * 2 / len(data.sizes)
     return calibrate(evidence, data.is_right_S[data.subsets.sample_A], importance_Q, prior)
+
+
+def _risk_bounds(validation: CrossValidation, factor: float, none_weights: dict[str, float]) -> RiskBounds:
+    subsets, logits_KA = validation.data.subsets, validation.answer_logits_KA[:1]
+    probs_A = answer_probs(Evidence(subsets, factor * logits_KA[0], validation.solution_logits_S), none_weights)
+    return RiskBounds.of(
+        subsets, subsets.subset_max(probs_A), chance_right(subsets, logits_KA, validation.data.is_right_S)
+    )
 
 
 def _named(names: Sequence[str], weights_F: FloatArray) -> dict[str, float]:
