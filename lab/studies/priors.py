@@ -2,7 +2,7 @@
 
     python -m quorum.lab.studies.priors
 
-Only solutions under Apache-2.0 or MIT teach them. `reranker_sets.py` and `zero_eval.py` say where these come from.
+Only solutions under Apache-2.0 or MIT teach them. `sample_sets.py` and `zero_eval.py` say where these come from.
 """
 
 import json
@@ -13,8 +13,8 @@ from typing import Any, get_args
 
 import numpy as np
 
-from quorum.lab.studies.reranker_sets import WORD_PROBLEMS as WORD_SETS
-from quorum.lab.studies.reranker_sets import dataset
+from quorum.lab.studies.sample_sets import WORD_PROBLEMS as WORD_SETS
+from quorum.lab.studies.sample_sets import dataset
 from quorum.lab.studies.zero_eval import BY_ACCURACY, graded_group
 from quorum.reranking.grading import GradedProblem
 from quorum.reranking.learned.confidence import NONE_FEATURES

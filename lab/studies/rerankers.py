@@ -14,8 +14,8 @@ import numpy as np
 from quorum.lab.studies import zero_eval
 from quorum.lab.studies.comparison import gain
 from quorum.lab.studies.priors import learn_priors
-from quorum.lab.studies.reranker_sets import GYM, RECENT_MODELS, WORD_PROBLEMS, dataset, graded_set, title, without
 from quorum.lab.studies.results import STUDY, estimates
+from quorum.lab.studies.sample_sets import GYM, RECENT_MODELS, WORD_PROBLEMS, dataset, graded_set, title, without
 from quorum.reranking.formatting import percent, points
 from quorum.reranking.learned import priors
 from quorum.reranking.learned.cross_validation import CrossValidation, chance_right, cross_validate

@@ -32,7 +32,7 @@ def findings(report: Report) -> list[str]:
     single = "the greedy sample" if one.estimator == "greedy" else "a single sample"
     sentences = [
         _gain(
-            f"Majority vote (self-consistency) over {report.n} samples",
+            f"Majority vote over {report.n} samples",
             vote,
             one,
             single,
@@ -224,8 +224,8 @@ def _joint_vote(report: Report) -> list[str]:
 def _scores(report: Report) -> list[str]:
     if not report.has_scores:
         return [
-            "The samples have no scores, so reranking by scores is not measured. Score them with `quorum score`, or "
-            "add `reward_model_score`, the probability that a sample is correct, to the rows."
+            "The samples have no scores, so reranking by scores is not measured. Score them with a verifier (`quorum "
+            "score`), or add `reward_model_score`, the probability that a sample is correct, to the rows."
         ]
     quality = report.score_quality
     if quality is None or quality.auroc is None:

@@ -8,6 +8,8 @@ from quorum.reranking.report.findings import comparison_with, findings, headline
 from quorum.reranking.report.report import Report
 from quorum.reranking.report.stopping_table import stopping_markdown
 
+USUAL_NAMES = {"maj1": "{} (self-consistency)", "rr.all": "best-of-N: {}", "w.rr": "weighted vote: {}"}
+
 
 def to_markdown(report: Report) -> str:
     """Findings, warnings and the table of metrics."""
@@ -41,7 +43,7 @@ def description(metric: Metric) -> str:
     """The metric in a few words."""
     if (metric.name, metric.n) == ("pass", 1):
         return "greedy sample" if metric.estimator == "greedy" else "one sample, on average"
-    return meaning(metric.name, metric.n, metric.k)
+    return USUAL_NAMES.get(metric.name, "{}").format(meaning(metric.name, metric.n, metric.k))
 
 
 def against_vote(report: Report, metric: Metric) -> str:
