@@ -118,10 +118,6 @@ def _runs_in_place() -> bool:
     return num_processes() == num_launched() == 1 and not visible_gpus()
 
 
-def check_processes(recipes: object) -> None:
-    """Nothing is left to check: several processes use ZeRO-2 by default."""
-
-
 def place_model(model: Path, folder: Path) -> None:
     """Copy a stage's model to a folder for users. The weights are hard links, which take no space.
 

@@ -29,7 +29,7 @@ Generated = Callable[[str, int, int], Iterable[ProblemRow]]
 
 GSM_PYTHON = "gsm-python"
 _NAME = re.compile(r"(?P<set>[a-z][\w-]+):(?P<split>\w+)(?:\[(?P<start>\d*):(?P<stop>\d*)\])?")
-_HELD_OUT = re.compile(r"(?:^|\.)(?:(?:test|transfer|validation\w*)\.(?:problems|path)|disjoint_from\.\d+)$")
+_HELD_OUT = re.compile(r"(?:^|\.)(?:(?:test|transfer|evaluation|validation\w*)\.(?:problems|path)|disjoint_from\.\d+)$")
 
 
 def with_problem_files(recipe: Recipe, *, generated: Mapping[str, Generated] | None = None) -> Recipe:

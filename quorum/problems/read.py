@@ -27,10 +27,10 @@ from quorum.problems.sets import (
     mapped,
 )
 from quorum.samples.columns import NAMES, column_named
-from quorum.samples.detection import find_table
 from quorum.samples.parse import Raw, field_error, parse_object, shown
 from quorum.samples.rows import ReadCounts
 from quorum.samples.sources import STDIN, data_files, kind_of, raw_records
+from quorum.samples.tables import find_table
 
 SETS = {problem_set.name: problem_set for problem_set in (GSM8K, MATH, MATH500, SVAMP, ASDIV, HUMANEVAL, MBPP, APPS)}
 
