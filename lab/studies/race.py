@@ -21,6 +21,7 @@ from quorum.api.sample_data import grade_samples
 from quorum.api.solving import Solver
 from quorum.lab.studies.public_data import data_file
 from quorum.lab.studies.recorded_server import RecordedServer
+from quorum.reranking.estimators.estimates import parameter_grid
 from quorum.reranking.excerpts import TRAINING_CHARS
 from quorum.reranking.formatting import percent, points
 from quorum.reranking.grading import GradedProblem
@@ -49,7 +50,7 @@ SETS = {
 }
 MAX_SAMPLES = 64
 THRESHOLDS = (0.7, 0.8, 0.9, 0.95, 0.98, 0.995)  # of Adaptive-Consistency
-NUM_ORDERS = 16
+NUM_ORDERS = 12
 RACE = "race:3:8"
 LIVE_SETS = ("aime_hmmt_qwen3_4b_k128", "math100_r1_llama8b_k32_long")
 LIVE_PROBLEMS, LIVE_SAMPLES, LIVE_THREADS = 30, 32, 10
@@ -71,7 +72,8 @@ def savings_table() -> Iterator[str]:
         problems = read(name)
         n = min(MAX_SAMPLES, *(len(problem.candidates) for problem in problems))
         reranker = cross_validate(problems, sizes=[n])
-        plans = make_plans(problems, sizes=range(1, n + 1), stops=[*STOP_RULES, RACE], reranker=reranker)
+        sizes = {*parameter_grid(n), n // 2, n // 4}
+        plans = make_plans(problems, sizes=sorted(sizes), stops=[*STOP_RULES, RACE], reranker=reranker)
         picker, vote, named = Picker(plans, Goal()), full_vote(plans), {plan.name: plan for plan in plans}
         pick, held_out = picker.pick(), picker.held_out(seed=0)
         assert pick is not None

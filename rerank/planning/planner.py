@@ -117,7 +117,7 @@ class _Planner:
 
     def fixed(self, grid: Sequence[int], *, ks: Sequence[int], top_ns: Sequence[int]) -> Iterator[Plan]:
         """Each strategy without a stopping rule."""
-        problems, ks = self._problems, sorted(set(ks))
+        problems, ks = self._problems, sorted(set(ks)) if has_scores(self._problems) else []  # else only oracles use K
         scored = {}
         if has_scores(problems):
             scored = samples_to_score(problems, grid, ks, num_orders=DEFAULT_ORDERS, seed=self._seed)
@@ -194,8 +194,7 @@ class _Planner:
         slots = min(guess, budget)
         while slots < budget and wait(slots) > 1:
             slots += 1
-        # With one slot less, the wait grows by at least about half of that slot's share
-        while 1 < slots <= guess and wait(slots) * (1 + 0.5 / slots) <= 1 and wait(slots - 1) <= 1:
+        while 1 < slots <= guess and wait(slots - 1) <= 1:
             slots -= 1
         return slots
 
