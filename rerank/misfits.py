@@ -35,7 +35,7 @@ class Misfits:
         """The same rows."""
         draw, num_seen = random.Random(0).random, 0
         for row in rows:
-            if row.problem and row.id not in self._problems and len(self._problems) < MAX_PROBLEMS:
+            if row.id not in self._problems and len(self._problems) < MAX_PROBLEMS:
                 self._problems[row.id] = row.problem[-TEXT_CHARS:]
             if row.generation and row.id in self._problems:
                 num_seen += 1
@@ -46,7 +46,8 @@ class Misfits:
 
     def notes(self, problems: Sequence[GradedProblem]) -> list[str]:
         """A warning if many solutions fit another problem better than their own, by their words or their answers."""
-        found = self._by_words() or _by_answers(problems)
+        by_id = {problem.problem.id: problem for problem in problems}
+        found = self._by_words() or _by_answers([by_id[name] for name in self._problems if name in by_id])
         advice = "Check how samples were assigned to problems; until then, no number of this report holds."
         return [f"{found} {advice}"] if found else []
 
@@ -80,7 +81,7 @@ class Misfits:
 
 def _by_answers(problems: Sequence[GradedProblem]) -> str | None:
     """Compare the answers to each problem with the expected answers of its neighbours, as plain text."""
-    problems = [problem for problem in problems[:MAX_PROBLEMS] if problem.problem.expected_answer is not None]
+    problems = [problem for problem in problems if problem.problem.expected_answer is not None]
     expected = [problem.problem.expected_answer for problem in problems]
     answers = [Counter(candidate.answer for candidate in problem.candidates) for problem in problems]
 
@@ -98,5 +99,5 @@ def _by_answers(problems: Sequence[GradedProblem]) -> str | None:
     place = f"{abs(shift)} {'later' if shift > 0 else 'earlier'}"
     return (
         f"The solutions fit other problems than their own: {own:.0%} have their own problem's expected answer, but "
-        f"{share(shift):.0%} have that of the problem {place} in the order of the ids."
+        f"{share(shift):.0%} have that of the problem {place} in the file."
     )

@@ -5,7 +5,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from quorum.answers.equivalence import has_choices
+from quorum.answers import has_choices
 from quorum.samples.columns import TEXT, column_named
 
 QUESTIONER, SOLVER = ("user", "human"), ("assistant", "gpt", "model", "bot")  # roles

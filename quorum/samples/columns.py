@@ -31,7 +31,7 @@ NAMES: dict[str, tuple[str, ...]] = {
         *("llm_response", "llm_output", "raw_response", "raw_output", "raw_generation", "full_model_response"),
         *("generated_response", "generated_solution", "generated_answer", "generated_output", "predicted_solution"),
         *("student_solution", "assistant_response", "response_text", "output_text", "completion_text", "reply"),
-        *("model_prediction", "full_model_output", "generated", "result"),
+        *("model_prediction", "full_model_output", "final_output", "final_response", "generated", "result"),
         *LISTED,
         *STEPS,
     ),
@@ -115,8 +115,3 @@ def filled_columns(record: Mapping[str, Any], prefix: str = "") -> Iterator[str]
             yield f"{prefix}{name}"
         if isinstance(value, Mapping):
             yield from filled_columns(value, f"{prefix}{name}.")
-
-
-class Table:
-    def __init__(self, records: list[Any]) -> None:
-        self.values = dict.fromkeys(filled_columns(records[0]), True)

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any
 
 from quorum.errors import IN_MEMORY, InputError, RowError, unknown
-from quorum.samples import tables as tables_module
 from quorum.samples.columns import NAMES, column_named
 from quorum.samples.importers import named, tool_of
 from quorum.samples.importers.table import Layout
@@ -231,6 +230,3 @@ def advice_if_none_correct(path: Path, records: Iterator[Numbered], options: Rea
         return "No sample is correct. If that is unexpected, look at a few rows of `quorum grade`."
     table = _Ahead(path, iter(found.ahead), options).read(FAR_AHEAD, FAR_AHEAD_BYTES).table()
     return f"No sample is correct. {table.note_if_none_correct(found.reader)}"
-
-
-find_table = tables_module.find_table

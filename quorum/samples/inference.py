@@ -17,9 +17,9 @@ from quorum.answers.extract import reference_answer
 from quorum.samples.columns import NAMES
 from quorum.samples.importers.base import as_grade
 from quorum.samples.importers.table import ROW_ID
-from quorum.samples.known_names import MAX_VARYING, MODEL, WORKED, Found, named_columns
-from quorum.samples.paths import KEY, scope_of
-from quorum.samples.view import Column, Head, share
+from quorum.samples.known_names import JUDGE, MODEL, WORKED, Found, named_columns
+from quorum.samples.paths import covers, scope_of
+from quorum.samples.view import MAX_VARYING, Column, Head, share
 
 NUM_GRADED = 120  # samples whose answers are compared
 RUN = 8
@@ -36,8 +36,8 @@ _GOLD = re.compile(
     r"gold|(?<![a-z])(?:gts?|refs?)(?![a-z])|ground|truth|referen|target|expect|standard|oracle|标准|参考"
 )
 _MAYBE_GOLD = re.compile(r"true|correct(?!ion|ed)|actual|real|right|label|正确")  # unless the name is also a model's
-GRADE = re.compile(
-    r"correct|grad|pass|(?<![a-z])(?:acc|em|ok|tf)(?![a-z])|accura|label|verdict|judg|match|right|succe|solved|score|reward|result|equ|hit|verif|eval|check|正确"
+_GRADE = re.compile(
+    r"correct|grad|pass|(?<![a-z])(?:acc|em|ok|tf)(?![a-z])|accura|label|verdict|judg|match|right|succe|solved|score|reward|result|equ|hit|verif|eval|check|true_false|正确"
 )
 _OTHER_FLAG = re.compile(
     r"format|maj|vot|consis|agree|any|pass(?:@|_at|_k)|best|length|trunc|incorrect|wrong|extract(?:ed|ion)|pars|box|has_"
@@ -46,11 +46,10 @@ _QUESTION = re.compile(r"question|problem|prompt|query|input|user|task|example|i
 _ID = re.compile(r"(?<![a-z])(?:u?u?id|qid|pid|idx|index|key|no|i|num|number|name)$|problem|question|task")
 _FACT = re.compile(
     r"(?<![a-z])(?:id|idx|index|seed|step|epoch|time|seconds|tokens?|len|length|count|level|difficulty|temp|temperature|path"
-    r"|url|reason|error|cost|rank|name|type|year|score)$|^(?:num|n|max|total)_"
+    r"|url|reason|error|cost|rank|name|type|year|score|attempt|round|trial)$|^(?:num|n|max|total)_"
 )
-_JUDGE = re.compile(r"judg|critique|feedback|verif|eval|grad|review|system")
 _ANSWER = re.compile(r"ans|sol|result|final|答案")
-_NO_QUESTION = re.compile("|".join(pattern.pattern for pattern in (MODEL, _GOLD, _ANSWER, _JUDGE)))
+_NO_QUESTION = re.compile("|".join(pattern.pattern for pattern in (MODEL, _GOLD, _ANSWER, JUDGE)))
 _TRUE = ("true", "yes", "1", "1.0")
 _OWN = ("generation", "predicted_answer")
 
@@ -62,7 +61,7 @@ class Reading:
     """One way to read a table.
 
     Attributes:
-        columns: by field; only those that decide what is correct, and which samples belong together.
+        columns: by field, the solutions first; only those that decide grades and which samples belong together.
         points: for the evidence. They only order readings.
         hits: whether each of some samples is correct.
         agreement: the share of these on which the file's own grades say the same, if that is no luck; otherwise None.
@@ -76,6 +75,11 @@ class Reading:
     @property
     def is_confirmed(self) -> bool:
         return self.agreement is not None
+
+    def includes(self, other: "Reading") -> bool:
+        """Whether the other one has some of the same solutions, and no others."""
+        ours, theirs = (next(iter(reading.columns.values())).path for reading in (self, other))
+        return ours != theirs and covers(ours, theirs)
 
     def grades_like(self, other: "Reading") -> bool:
         """Whether both call nearly the same samples correct, or the same grades confirm both."""
@@ -107,7 +111,8 @@ def spread(size: int) -> list[int]:
 
 
 def _can_be_solutions(column: Column) -> bool:
-    if column.path[-1] in ("user", KEY) or column.has_grades or column.is_named(_FACT) or not column.num_distinct:
+    is_fact = column.is_named(_FACT) and not (column.is_long and column.is_named(MODEL))
+    if column.path[-1] == "user" or column.is_mixed or column.has_grades or is_fact or not column.num_distinct:
         return False
     if column.names[0] in ("choices", "options", *NAMES["model"], *NAMES["sample"]) or is_gold(column):
         return False
@@ -117,6 +122,12 @@ def _can_be_solutions(column: Column) -> bool:
 def is_gold(column: Column) -> bool:
     """Whether the name says that a column comes from the data set."""
     return column.is_named(_GOLD) or (column.is_named(_MAYBE_GOLD) and not column.is_named(MODEL))
+
+
+def is_flag(column: Column) -> bool:
+    """Whether a column may say which samples are correct."""
+    is_named = _GRADE.search(column.name.lower()) and not column.is_named(_OTHER_FLAG)
+    return bool(is_named and column.filled) and column.is_per_sample and (column.has_grades or column.has_yes_or_no)
 
 
 def _asks(column: Column) -> bool:
@@ -129,7 +140,8 @@ def _asks(column: Column) -> bool:
 def _points_by_name(column: Column) -> float:
     """How much the path says that a column holds a model's solutions."""
     is_models = any(MODEL.search(str(step).lower()) for step in column.path if isinstance(step, str))
-    return 0.7 * (is_models or column.is_named(MODEL)) - 0.7 * is_gold(column) - column.is_named(_JUDGE)
+    is_judges = JUDGE.search(column.name.lower()) is not None
+    return 0.7 * (is_models or column.is_named(MODEL)) - 0.7 * is_gold(column) - is_judges
 
 
 class _Solutions:
@@ -151,7 +163,7 @@ class _Solutions:
         """A reading for each column that may be the reference, for each that may hold grades, and one with neither."""
         for reference in self._references():
             problem = self._problem(reference)
-            is_fixed = not problem or reference.varies_within(problem) <= MAX_VARYING or "expected_answer" in self.given
+            is_fixed = not problem or reference.is_fixed_for(problem) or "expected_answer" in self.given
             if is_fixed and (reading := self._with_reference(reference, problem)):
                 yield reading
         problem = self._problem(None)
@@ -206,7 +218,7 @@ class _Solutions:
         texts = [c for c in texts if _asks(c)] or [c for c in texts if not c.is_named(_NO_QUESTION)]
         texts.sort(
             key=lambda column: (
-                column.num_distinct == 1 or (reference is not None and reference.varies_within(column) > MAX_VARYING),
+                column.num_distinct == 1 or (reference is not None and not reference.is_fixed_for(column)),
                 not column.is_named(_QUESTION),
                 column.num_distinct,
             )
@@ -219,7 +231,7 @@ class _Solutions:
         if "expected_answer" in self.given:
             return [self.named["expected_answer"]]
         taken = [self.named[field] for field in self.given]
-        columns = [c for c in self.others if c not in taken and c.path[-1] != KEY and _can_be_reference(c)]
+        columns = [c for c in self.others if c not in taken and not c.is_mixed and _can_be_reference(c)]
         columns.sort(key=lambda column: (not is_gold(column), not column.is_named(_ANSWER)))
         return columns[:MAX_REFERENCES]
 
@@ -228,8 +240,7 @@ class _Solutions:
         """The columns that may say whether a sample is correct."""
         if "symbolic_correct" in self.given:
             return [self.named["symbolic_correct"]]
-        flags = [c for c in self.others if GRADE.search(c.name.lower()) and not c.is_named(_OTHER_FLAG)]
-        return [c for c in flags if c.is_per_sample and (c.has_grades or c.has_yes_or_no)]
+        return list(filter(is_flag, self.others))
 
     def _grades(self, flag: Column) -> tuple[bool, ...]:
         return tuple(as_grade(flag.texts[i]) is True or flag.texts[i].lower() in _TRUE for i in self.rows)
@@ -267,6 +278,7 @@ class _Solutions:
         is_meant = (is_known or has_name) and (
             self.is_known or self.column.is_long or self.marked > 0.5 or self._differs(problem)
         )
+        is_meant = is_meant and (self.is_known or self.field == "generation")
         if not (is_related or is_hint or is_meant) or (is_copy and not (has_name or is_known)):
             return None
         points = self._points(problem) + is_related * min(2, 1 + 4 * (share(hits) - chance)) + is_hint * share(hits)
@@ -298,7 +310,9 @@ class _Solutions:
         for column in self.others if self.flags and is_models and "predicted_answer" not in self.named else ():
             is_short = column.is_scalar and column.prose < 0.5 and not column.has_grades and not column.is_named(_FACT)
             if column.is_named(MODEL) and column.is_per_sample and is_short and column is not reference:
-                yield {"predicted_answer": column}, _hits(self._labels(self._answers(column), reference, problem))
+                own = _hits(self._labels(self._answers(column), reference, problem))
+                if sum(own) > sum(hits):  # with fewer, the file's extraction is the worse one
+                    yield {"predicted_answer": column}, own
 
     def _follows_the_model(self, pairs: Sequence[Pair], problem: Column | None) -> bool:
         """Whether a column nearly always has the most frequent answer of a problem, as a vote or a copy does."""
@@ -310,9 +324,10 @@ class _Solutions:
 
 
 def _can_be_reference(column: Column) -> bool:
-    if _asks(column) or column.is_named(_FACT) or (column.has_grades and column.is_named(GRADE)):
+    if _asks(column) or column.is_named(_FACT) or (column.has_grades and column.is_named(_GRADE)):
         return False
-    is_other = column.is_named(MODEL) or column.is_named(_JUDGE) or len(column.filled) < 0.8 * len(column.values)
+    is_other = column.is_named(MODEL) or column.is_named(JUDGE) or len(column.filled) < 0.8 * len(column.values)
+    is_other = is_other or not set(column.names).isdisjoint(NAMES["generation"])
     is_other = is_other or not (column.is_scalar or column.is_named(_ANSWER))
     return is_gold(column) or not (is_other or (column.has_grades and not column.is_named(_ANSWER)))
 

@@ -18,13 +18,12 @@ WORKED = ("solution", "text", "content")  # the model's solution or the referenc
 OPEN = ("label", "correct", "answer")  # names of expected answers that also have other meanings
 MODEL = re.compile(
     r"pred|resp|gen|output|complet|(?<!reward_)model|sampl|extract|pars|assistant|cand|llm|attempt|repl[yi]|rollout|guess|hat\b"
-    r"|vot|maj|student|submi|chosen|select|best|greedy|tries"
+    r"|vot|maj|student|submi|chosen|select|best|greedy|tries|think|thought|reasoning"
 )
+JUDGE = re.compile(r"judg|critique|feedback|verif|eval|grad|review|system")
 MAX_NUMBERS = 32  # further columns with a number for each sample
-MAX_VARYING = 0.2  # share of problems with several expected answers; texts that are alike cause a few
 MIN_ANSWERS = 5  # different ones; the letters of choices say little about problems
 _ANYWHERE = ("problem", "expected_answer", "num_generated_tokens", "finish_reason")  # others only count near a sample
-_PLURAL = re.compile(r"(?:s|correct)$", re.IGNORECASE)
 _RUNS = ("sample", "attempt", "rollout", "run", "try", *ANSWERS[:-1], *WORKED)  # of numbered columns
 _SCORE = re.compile(r"score|reward|prob|conf|logit|entropy|tokens|value|(?<![a-z])[op]?rm(?![a-z])|risk|num_compared")
 
@@ -97,7 +96,8 @@ def _given(head: Head, field: str, text: str) -> Steps:
     if not columns:
         raise ValueError(f"there is no column {shown_keys([text])}. {listed(head)}".removesuffix("."))
     exact = [column for column in columns if column.name == text and column.filled]
-    inner = [column for column in columns if not _is_mixed(column)] or columns
+    exact = exact[::-1] if field in PER_SAMPLE else exact  # the text `[1, 0]` is then a list, and no interval
+    inner = [column for column in columns if not column.is_mixed] or columns
     if field == "generation":
         inner = [column for column in inner if column.path[-1] != "user"] or inner
         named = [c for c in inner if c.names[0] in ("assistant", *NAMES[field], *TEXT, *ANSWERS, *WORKED)]
@@ -107,14 +107,8 @@ def _given(head: Head, field: str, text: str) -> Steps:
     return (exact or named or sorted(inner, key=lambda column: -sum(map(len, column.texts))))[0].path
 
 
-def _is_mixed(column: Column) -> bool:
-    """Whether a path leads to all values of an object such as a message, and not to one value for each sample."""
-    *_, parent, last = ("", *column.path)
-    return last == KEY or (last == VALUES and not (isinstance(parent, str) and _PLURAL.search(parent)))
-
-
 def listed(head: Head) -> str:
-    return f"Columns: {shown_keys(dict.fromkeys(c.name for c in head.columns(()) if not _is_mixed(c))) or 'none'}."
+    return f"Columns: {shown_keys(dict.fromkeys(c.name for c in head.columns(()) if not c.is_mixed)) or 'none'}."
 
 
 def _by_name(names: Sequence[str], columns: Sequence[Column]) -> list[Column]:
@@ -132,7 +126,7 @@ def _by_name(names: Sequence[str], columns: Sequence[Column]) -> list[Column]:
 def _solutions(head: Head, taken: Mapping[str, Steps]) -> dict[str, Steps]:
     """The path of the model's solutions, or at least of its answers; empty if no name tells."""
     problems = _by_name(NAMES["problem"], head.columns())
-    columns = [c for c in head.columns() if c.path not in taken.values() and c.path[-1] != "user" and not _is_mixed(c)]
+    columns = [c for c in head.columns() if c.path not in taken.values() and c.path[-1] != "user" and not c.is_mixed]
     outer = [column for column in columns if not column.depth]
     known = [column for column in _by_name(NAMES["generation"], columns) if _can_be_solutions(column)]
     listed = [c for c in _by_name((*WORKED, *ANSWERS), columns) if c.path[:-1] == scope_of(c.path) != () and c.prose]
@@ -140,7 +134,7 @@ def _solutions(head: Head, taken: Mapping[str, Steps]) -> dict[str, Steps]:
         *(column for column in known if not column.depth),
         *(column for column in _by_name(_RUNS, columns) if _is_numbered(column.path[-1])),
         *(column for column in problems if column.path[-1] == "assistant"),
-        *(column for column in known if column.depth),
+        *(column for column in known if column.depth and not JUDGE.search(column.name.lower())),
         *(column for column in listed if not _is_beside(column, problems)),
     ]
     if column := next((column for column in choices if column.filled), None):
@@ -171,6 +165,8 @@ def _can_be_solutions(column: Column) -> bool:
     """Texts in `choices` are options, those in `result` say what happened, and `steps` and `samples` may be counts."""
     if column.names[0] in ("choices", "result"):
         return False
+    if column.filled and not column.num_distinct:  # steps without texts
+        return False
     is_count = column.names[0] in (*STEPS, *LISTED) and not scope_of(column.path) and column.is_scalar
     return not (is_count and column.filled and column.has_numbers)
 
@@ -192,9 +188,9 @@ def _candidates(head: Head, scope: Steps, field: str, found: Found) -> list[Colu
         homes = [found[name].path[:-1] for name in ("problem", "expected_answer") if name in found and field == "id"]
         homes = [scope, *(home for home in homes if scope_of(home))]
         columns = [c for c in columns if not c.depth or c.path[:-1] in homes or c.path[:-2] == scope != ()]
-    if field == "symbolic_correct" and "generation" in found and found["generation"].names[0] in STEPS:
+    if "generation" in found and found["generation"].names[0] in STEPS:
         columns = [column for column in columns if "label" not in column.names]  # they are about steps
-    return [column for column in columns if not _is_mixed(column) and _FITS[field](column, found)]
+    return [column for column in columns if not column.is_mixed and _FITS[field](column, found)]
 
 
 def _can_be_expected(column: Column, found: Found) -> bool:
@@ -215,7 +211,7 @@ def _is_fixed(column: Column, found: Found) -> bool:
     problem = found.get("problem")
     if problem is None or (problem.num_distinct == 1 and not scope_of(column.path)):
         return True
-    return column.varies_within(problem) <= MAX_VARYING
+    return column.is_fixed_for(problem)
 
 
 def _can_be_id(column: Column, found: Found) -> bool:

@@ -62,8 +62,20 @@ class Sample(NamedTuple):
 
 
 def spelled(path: Steps) -> str:
-    """The path as users write it."""
-    return ".".join(step.name if isinstance(step, Each) else str(step) for step in path if step != ELEMENTS)
+    """The path as users write it. The elements of a list need a `*` only before a number or another `*`."""
+    parts: list[str] = []
+    for step in reversed(path):
+        if step != ELEMENTS:
+            parts.append(step.name if isinstance(step, Each) else str(step))
+        elif parts and (parts[-1] == "*" or parts[-1].isdecimal()):
+            parts.append("*")
+    return ".".join(reversed(parts))
+
+
+def covers(path: Steps, other: Steps) -> bool:
+    """Whether a path leads to several values, among them those of the other: `response_*` covers `response_1`."""
+    pairs = zip(path, other, strict=False)
+    return len(path) == len(other) and all(step == own or isinstance(step, Each) for step, own in pairs)
 
 
 def scope_of(path: Steps) -> Steps:

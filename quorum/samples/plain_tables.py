@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 
 from quorum.samples.columns import plain_name
 from quorum.samples.importers.table import PER_SAMPLE, ROW_ID, Layout
-from quorum.samples.inference import COPY, MIN_AGREEMENT, MIN_PROBLEMS, Reading, is_gold, readings
+from quorum.samples.inference import COPY, MIN_AGREEMENT, MIN_PROBLEMS, Reading, is_flag, is_gold, readings
 from quorum.samples.known_names import MODEL, OPEN, Found, layout_of, listed, named_columns, open_question
 from quorum.samples.parse import shown_keys
 from quorum.samples.paths import Each
@@ -19,6 +19,7 @@ from quorum.samples.view import MAX_ROWS, Column, Head, share
 MAX_ADVICE = 3  # readings that are shown
 MAX_TRIED = 8
 MAX_BAD = 0.1  # share of records that advice may leave out
+MAX_MISSED = 0.05  # share of samples that the file grades as correct and we do not
 MIN_SCORES = 4  # fewer may follow the grades by chance
 MAX_REWARDS = 4  # different rewards of a rule, such as 0, 0.1 for the right form, and 1
 MAX_RUNS = 12
@@ -26,8 +27,9 @@ MAX_NAME = 500  # characters of a path in a command
 SHOWN = ("id", "problem", "generation", "predicted_answer", "expected_answer", "symbolic_correct")
 _ONE_EACH = "No column holds the problems or their ids, so each row counts as a problem of its own."
 _NO_PROBLEMS = "no column is known to hold the problems"
+_THOUGHTS = re.compile(r"think|thought|reasoning|preview|short|trunc|clean|raw|extract")  # of the same samples
 _SETTING = re.compile(
-    r"temp|method|strategy|mode$|setting|variant|condition|config|checkpoint|approach|prompt_|style|^step$"
+    r"(?<![a-z])temp|method|strategy|mode$|setting|variant|condition|config|checkpoint|approach|prompt_|style|^step$"
 )
 
 
@@ -66,9 +68,7 @@ class PlainTable:
         if self._question(found) is not None:
             return None
         if not found.keys() & {"expected_answer", "symbolic_correct"}:
-            return (
-                None if any(c.has_grades and c.num_distinct > 1 for c in self.head.columns()) else self._checked(found)
-            )
+            return None if any(map(is_flag, self.head.columns())) else self._checked(found)
         return None if self.options.need_answers and self._is_doubtful(found) else self._checked(found)
 
     def by_content(self) -> tuple[Layout, list[str]]:
@@ -80,7 +80,9 @@ class PlainTable:
         named = self._named(self.given)
         question, found = self._question(named), readings(self.head, self.given)
         confirmed = [reading for reading in found if reading.is_confirmed]
-        if confirmed and all(reading.grades_like(confirmed[0]) for reading in confirmed):
+        if confirmed and all(
+            confirmed[0].grades_like(reading) or confirmed[0].includes(reading) for reading in confirmed
+        ):
             if (inferred := self._inferred(confirmed[0], named)) is not None:
                 return inferred
         elif confirmed and question is None and not self._agrees(named):
@@ -151,52 +153,59 @@ class PlainTable:
 
     def _is_doubtful(self, found: Found) -> bool:
         """Whether the file's grades disagree, or so many samples are correct that the columns may be the same thing."""
-        if "expected_answer" not in found or self.given.keys() >= {"expected_answer", "generation"}:
+        if "expected_answer" not in found or ("expected_answer" in self.given and self.given.keys() & SHOWN[2:4]):
             return False
-        trial = self._trial(found)
+        scope = layout_of(self.head, found).scope
+        flags = (c for c in self.head.columns(scope) if is_flag(c) and c.has_grades and c not in found.values())
+        flag = found.get("symbolic_correct") or next(flags, None)
+        trial = self._trial(found if flag is None else found | {"symbolic_correct": flag})
         if len(trial.grades) < MIN_PROBLEMS:
             return False
-        return share(trial.agreements) < MIN_AGREEMENT if trial.agreements else not 0.03 < trial.accuracy < COPY
+        missed = share(bool(trial.rows[i].symbolic_correct) and not ours for i, ours in trial.grades.items())
+        is_extreme = not 1 - COPY < trial.accuracy < COPY
+        return share(trial.agreements) < MIN_AGREEMENT or missed > MAX_MISSED if trial.agreements else is_extreme
 
     def _despite_doubts(self, named: Found, found: Sequence[Reading]) -> tuple[Layout, list[str]]:
-        """Read by names, unless all samples would be correct and another reading explains why."""
-        layout, notes = self._checked(named)
+        """Read by names, unless nearly no sample or nearly all would be correct, and the content explains why."""
         expected, trial = named.get("expected_answer"), self._trial(named)
-        grades = [row.symbolic_correct for row in trial.rows if row.symbolic_correct is not None]
-        is_open = expected is not None and "expected_answer" not in self.given and bool(set(expected.names) & set(OPEN))
-        if expected and is_open and share(grades) > 10 * trial.accuracy + 0.1:
-            layout, notes = self._checked({field: c for field, c in named.items() if c is not expected})
-            return layout, [
-                f"`{shown_keys([expected.name])}` does not fit the file's grades, so only these are used.",
-                *notes,
-            ]
-        if expected is None or not self.options.need_answers or trial.accuracy < COPY or self._agrees(named):
-            return layout, notes
+        if expected is None or not self.options.need_answers or self._agrees(named):
+            return self._checked(named)
         own = named.get("generation") or named["predicted_answer"]
-        rivals = []
-        for reading in (reading for reading in found if 0 < share(reading.hits) < COPY):
-            solutions, reference = reading.columns.get("generation"), reading.columns.get("expected_answer")
-            if (solutions and solutions.path != own.path and solutions.is_named(MODEL) and not self.given) or (
-                is_open and (reference is None or is_gold(reference) or reference.prose > 0.5)
-            ):
-                rivals.append(reading)
-        text = f"nearly all answers in `{shown_keys([own.name])}` equal `{shown_keys([expected.name])}`"
+        is_open = "expected_answer" not in self.given and bool(set(expected.names) & set(OPEN))
+        name = shown_keys([expected.name])
+        if is_open and share(row.symbolic_correct is True for row in trial.rows) > 10 * trial.accuracy + 0.1:
+            layout, notes = self._checked({field: column for field, column in named.items() if column is not expected})
+            return layout, [f"`{name}` does not fit the file's grades, so only these are used.", *notes]
+        rivals = [reading for reading in found if 0.1 < share(reading.hits) < COPY]
+        if trial.accuracy <= 1 - COPY and trial.num_problems >= MIN_PROBLEMS:
+            rivals = [reading for reading in rivals if "expected_answer" in reading.columns]
+            self._ask_about(rivals, named, f"hardly any answer in `{shown_keys([own.name])}` equals `{name}`.")
+        layout, notes = self._checked(named)
+        if trial.accuracy < COPY:
+            return layout, notes
+        text = f"nearly all answers in `{shown_keys([own.name])}` equal `{name}`"
+        rivals = [reading for reading in rivals if _has_other_model(reading, own) or (is_open and _has_gold(reading))]
+        self._ask_about(rivals, named, f"{text}, so the two may be the same thing.")
+        if not is_open or len(trial.grades) < 4 * MIN_PROBLEMS:
+            return layout, notes
+        if "problem" not in named or expected.varies_within(named["problem"]):
+            raise Unclear(
+                f"{text}, which seems to be the model's own answer. Add a column `expected_answer`. If it does hold "
+                f"the expected answers, name it with {_option('expected_answer', expected)}."
+            )
+        return layout, [*notes, f"N{text[1:]}. Check that it holds the expected answers, and not the model's own."]
+
+    def _ask_about(self, rivals: Sequence[Reading], named: Found, question: str) -> None:
+        """Raise Unclear if one of the rivals works. The reading by names comes last."""
         if advice := self._advice(rivals)[: MAX_ADVICE - 1]:
-            as_named = self._tried({f: named[f].name for f in SHOWN[2:5] if f in named})
-            raise Unclear(f"{text}, so the two may be the same thing.", [*advice, *as_named])
-        if is_open and trial.num_problems >= 4 * MIN_PROBLEMS:
-            if "problem" not in named:
-                raise Unclear(
-                    f"{text}, which seems to be the model's own answer. Add a column `expected_answer`. If it does "
-                    f"hold the expected answers, name it with {_option('expected_answer', expected)}."
-                )
-            notes.append(f"N{text[1:]}. Check that it holds the expected answers, and not the model's own.")
-        return layout, notes
+            as_named = self._tried({field: named[field].name for field in SHOWN[2:5] if field in named})
+            raise Unclear(question, [*advice, *as_named])
 
     def _inferred(self, reading: Reading, named: Found) -> tuple[Layout, list[str]] | None:
         """The layout of a confirmed reading, with a note that says what was read; None if it does not work."""
         fields = self._fields(reading)
-        if not fields or not any(self._tried(fields)):
+        is_new = fields.keys() - {"symbolic_correct"}
+        if not is_new or not any(self._tried(fields)):
             return None
         layout, notes = self._checked(self._named({**self.given, **fields}), {**self.given, **fields})
         read = ", ".join(
@@ -235,7 +244,11 @@ class PlainTable:
             if (column := reading.columns.get("generation")) and len(column.path) == 1
             if reading.columns.get("expected_answer", column) is found[0].columns.get("expected_answer")
         }
-        if len(alike) < 2 or any("," in name for name in alike):
+        if (
+            len(alike) < 2
+            or not any(found[0].hits)
+            or any(_THOUGHTS.search(name.lower()) or "," in name for name in alike)
+        ):
             return []
         names = [name for name in dict.fromkeys(c.name for c in self.head.columns(())) if name in alike]
         joined = self.head.column((Each(",".join(names)),))
@@ -368,6 +381,16 @@ class PlainTable:
                     f"accuracy of each run, add {_option('model', column)}."
                 ]
         return []
+
+
+def _has_other_model(reading: Reading, own: Column) -> bool:
+    solutions = reading.columns.get("generation")
+    return solutions is not None and solutions.path != own.path and solutions.is_named(MODEL)
+
+
+def _has_gold(reading: Reading) -> bool:
+    reference = reading.columns.get("expected_answer")
+    return reference is None or is_gold(reference) or reference.prose > 0.5
 
 
 def _option(field: str, column: Column) -> str:

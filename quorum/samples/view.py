@@ -12,6 +12,7 @@ from quorum.samples.importers.table import as_solution
 from quorum.samples.paths import (
     ELEMENTS,
     KEY,
+    VALUES,
     Each,
     Sample,
     Steps,
@@ -24,7 +25,9 @@ from quorum.samples.paths import (
 
 MAX_ROWS = 800
 MIN_PER_RECORD = 8  # samples that a record contributes, if it has them
+MAX_VARYING = 0.2  # share of problems whose samples differ in something that they should share
 MAX_ANSWER = 60  # characters; longer texts are solutions
+_PLURAL = re.compile(r"(?:s|correct)$", re.IGNORECASE)
 _WRAPPERS = (*TEXT, "message", "messages", "body", "turns", "parts", "user", "assistant")  # say little about a value
 
 
@@ -61,6 +64,12 @@ class Column:
         """The number of objects around the value, without those that only wrap it."""
         keys = [plain_name(step) for step in self.path if isinstance(step, str)]
         return max(0, len(list(itertools.dropwhile(_WRAPPERS.__contains__, reversed(keys)))) - 1)
+
+    @property
+    def is_mixed(self) -> bool:
+        """Whether the path leads to keys, or to all values of an object such as a message, which are no samples."""
+        *_, parent, last = ("", *self.path)
+        return last == KEY or (last == VALUES and not (isinstance(parent, str) and _PLURAL.search(parent)))
 
     def is_named(self, pattern: re.Pattern[str]) -> bool:
         return any(pattern.search(name) for name in self.names)
@@ -121,12 +130,20 @@ class Column:
 
     def varies_within(self, other: "Column | None") -> float:
         """The share of groups in which it has several values. Groups share the other's value, or else a record."""
+        return share(len(set(group)) > 1 for group in self._groups(other) if len(group) > 1)
+
+    def is_fixed_for(self, problem: "Column") -> bool:
+        """Whether the samples of a problem have the same value. A few problems may share a text by accident."""
+        has_samples = share(len(group) > 1 for group in self._groups(problem)) > MAX_VARYING
+        return not has_samples or self.varies_within(problem) <= MAX_VARYING
+
+    def _groups(self, other: "Column | None") -> Iterable[list[str]]:
         keys: Iterable[object] = other.texts if other else (id(sample.record) for sample in self._samples)
         groups: dict[object, list[str]] = {}
         for key, text in zip(keys, self.texts, strict=True):
             if key and text:
                 groups.setdefault(key, []).append(text)
-        return share(len(set(group)) > 1 for group in groups.values() if len(group) > 1)
+        return groups.values()
 
 
 def _is_prose(text: str) -> bool:
