@@ -12,6 +12,7 @@ import torch
 from safetensors import safe_open
 from torch import Tensor, nn
 from transformers import AutoModel, AutoModelForSequenceClassification, AutoModelForTokenClassification
+from transformers.utils import logging
 from transformers.utils.hub import cached_file
 
 from quorum.errors import InputError
@@ -39,7 +40,12 @@ class HeadedModel(nn.Module):
     @classmethod
     def from_pretrained(cls, name: str, **options: Any) -> tuple[Self, dict[str, Any]]:
         """Load a model with its head. Returns it with transformers' report on missing weights."""
-        base, report = AutoModel.from_pretrained(name, **options)
+        verbosity = logging.get_verbosity()
+        logging.set_verbosity(logging.ERROR)  # or it calls the head's weights unexpected
+        try:
+            base, report = AutoModel.from_pretrained(name, **options)
+        finally:
+            logging.set_verbosity(verbosity)
         found = _head_weights(name)
         if not found:
             raise InputError(f"{name}: the checkpoint has no reward head. Use a complete checkpoint.")

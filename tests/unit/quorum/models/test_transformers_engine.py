@@ -7,8 +7,10 @@ from typing import Any
 
 import pytest
 import torch
+from transformers import AutoConfig, AutoModelForImageTextToText
 
 from quorum.errors import QuorumError
+from quorum.loading.models import load_generator
 from quorum.models import Completion, Request, SamplingParams, decoding, kv_cache
 from quorum.models.decoding import PREFILL_PADDING
 from quorum.models.loading import LoadedModel
@@ -196,6 +198,17 @@ class TestOtherArchitectures:
         model.model.generation_config.repetition_penalty = 5.0
         found = by_key(TransformersEngine(model).sample(requests, SamplingParams(0.0, max_tokens=6)))
         assert [found[number, 0].text for number in range(3)] == expected
+
+    def test_a_language_model_that_comes_with_a_vision_encoder(self, tmp_path):
+        text, tokenizer = tiny_model("mistral").config, tiny_tokenizer()
+        vision = {"hidden_size": 8, "intermediate_size": 8, "num_hidden_layers": 1, "num_attention_heads": 1}
+        config = AutoConfig.for_model("mistral3", text_config=text, vision_config={"model_type": "pixtral", **vision})
+        AutoModelForImageTextToText.from_config(config).save_pretrained(tmp_path)
+        tokenizer.save_pretrained(tmp_path)
+        engine = load_generator(str(tmp_path))
+        (found,) = engine.sample([Request(PROMPTS[0], (0,))], SamplingParams(0.0, max_tokens=4))
+        output = engine.model.generate(torch.tensor([tokenizer.encode(PROMPTS[0])]), do_sample=False, max_new_tokens=4)
+        assert found.text == tokenizer.decode(output[0, found.num_prompt_tokens :], skip_special_tokens=True)
 
     def test_generate_gives_the_samples_of_our_decoder(self, monkeypatch):
         model, params = loaded(), replace(PARAMS, top_p=0.9, presence_penalty=0.5, stop_strings=("a",))
