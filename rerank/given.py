@@ -24,7 +24,8 @@ def given_set(problem: str | None, rows: Iterable[Mapping[str, Any]]) -> Candida
 
     Args:
         problem: the question, if known.
-        rows: fields of sample rows, such as `generation`; None is a missing value.
+        rows: fields of sample rows, such as `generation`; None is a missing value. As in a file, a
+            `predicted_answer` of None says that the solution has no answer.
     """
     question, found, readings = (problem or "").strip(), [], []
     for sample, fields in enumerate(rows):
@@ -33,7 +34,7 @@ def given_set(problem: str | None, rows: Iterable[Mapping[str, Any]]) -> Candida
         if (score := row.reward_model_score) is not None and not math.isnan(score) and not 0 <= score <= 1:
             raise InputError(f"scores must be in [0, 1]; sample {sample} has {score}")
         found.append(row)
-        readings.append(_read(row, question))
+        readings.append(_read(row, question, is_extracted="predicted_answer" in fields))
         cluster([readings[-1].answer])  # cached; a server can cancel its job between two slow answers
     candidates = [
         replace(as_candidate(row, reading.answer, row.generation), is_cut_off=reading.is_cut_off)
@@ -42,9 +43,10 @@ def given_set(problem: str | None, rows: Iterable[Mapping[str, Any]]) -> Candida
     return candidate_set(question, candidates)
 
 
-def _read(row: Row, question: str) -> Reading:
-    if row.predicted_answer is not None:
-        return Reading(row.predicted_answer, is_marked=True, is_cut_off=row.finish_reason == "length")
+def _read(row: Row, question: str, *, is_extracted: bool) -> Reading:
+    if is_extracted:
+        answer = row.predicted_answer
+        return Reading(answer, is_marked=answer is not None, is_cut_off=row.finish_reason == "length")
     reasoning = getattr(row, "reasoning", None)
     return read_solution(row.generation, problem=question or None, finish_reason=row.finish_reason, reasoning=reasoning)
 

@@ -119,7 +119,7 @@ class Solver:
             evaluator = replace(evaluator)  # a new one counts only this problem's tokens and replies
         for event in solver.ProblemSolver(generator, evaluator, options=options).events(problem):
             if isinstance(event, Solved):
-                solution = replace(event.solution, notes=(*event.solution.notes, *notes))
+                solution = replace(event.solution, notes=tuple(dict.fromkeys((*event.solution.notes, *notes))))
                 event = Solved(SolvedProblem(**{item.name: getattr(solution, item.name) for item in fields(solution)}))
             yield event
 

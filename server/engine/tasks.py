@@ -45,6 +45,7 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     with refusing():
         solver = ProblemSolver(models.sampler, models.evaluator, options=options)
     models.job.on_stop = solver.cancel  # ends samples on a server, for which this thread waits
+    models.job.check()
     problem = Problem(id=fields["question"], text=fields["question"])
     failures: list[str | None] = []
     numbers: dict[str, int] = {}
@@ -90,7 +91,7 @@ def _as_json(event: SolverEvent, question: str, notes: Sequence[str], numbers: d
             return "score", {"sample": sample, "score": finite(number)}
         case Solved(solution):
             fields = {**solution.as_dict(), "description": solution.description}
-            fields["notes"] += notes
+            fields["notes"] = list(dict.fromkeys((*solution.notes, *notes)))
             return "done", {**fields, "candidates": [_candidate(candidate) for candidate in solution.candidates]}
 
 

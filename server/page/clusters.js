@@ -32,9 +32,9 @@ class Row {
     this.scores.style.width = group ? share(run.sum(group)) : "0";
     this.scores.hidden = !run.hasScores || !group;
     const scores = group && run.hasScores ? run.scores(group) : [];
-    this.numbers.textContent = count(this.samples.length, "vote") +
-      (scores.length ? " · score " + decimal(run.sum(group), 2) : "") +
-      (group && typeof group.probability === "number" ? " · " + Math.round(100 * group.probability) + "% likely" : "");
+    const score = scores.length ? " · score " + decimal(run.sum(group), 2) : "";
+    const likely = group && typeof group.probability === "number" ? " · " + Math.round(100 * group.probability) + "% likely" : "";
+    this.numbers.textContent = count(this.samples.length, "vote") + (likely || score);
     if (!group) this.numbers.textContent = count(this.samples.length, "sample");
     this.chip.hidden = !group || run.chosen !== group;
     if (this.inside && run.isLive) this.inside.update();

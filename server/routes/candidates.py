@@ -44,6 +44,7 @@ from quorum.types import Candidate
 MAX_AT_ONCE = 64
 _NUMBER = re.compile(r"-?\d{1,15}(\.\d{1,9})?")
 ColumnName = Annotated[str, StringConstraints(pattern=r"^[A-Za-z][\w.:/ -]{0,63}$")]
+_NO_COLUMNS = {*Row.model_fields, "reasoning"}
 router = APIRouter(route_class=JsonRoute)
 
 
@@ -71,9 +72,10 @@ class CandidateBody(Body):
 
     def as_row(self) -> dict[str, Any]:
         """The same in the fields of a sample row."""
-        columns = {name: value for name, value in (self.scores or {}).items() if name not in Row.model_fields}
-        named = {"generation": self.text, "predicted_answer": self.answer, "reward_model_score": self.score}
-        return {**columns, **self.model_dump(exclude={"text", "answer", "score", "scores"}, exclude_none=True), **named}
+        columns = {name: value for name, value in (self.scores or {}).items() if name not in _NO_COLUMNS}
+        named: dict[str, Any] = {"generation": self.text, "predicted_answer": self.answer, "reward_model_score": self.score}
+        named |= self.model_dump(exclude={"text", "answer", "score", "scores"})
+        return columns | {name: value for name, value in named.items() if value is not None}
 
 
 class RerankRequest(Body):
