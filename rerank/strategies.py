@@ -16,7 +16,7 @@ command line and the HTTP API all follow from it. To add your own, call `registe
 
 Ties, which the papers leave open: clusters of equal sum are ordered by size, and clusters of equal size by summed score
 if the strategy uses scores. After that, the cluster or candidate whose sample comes first in an `Order` wins. Callers
-pass a random order, keyed by seed and problem (`quorum.seeds.random_order`), because the first samples of a file are
+pass a random order, keyed by seed and question (`selector.tie_order`), because the first samples of a file are
 often better or worse than the others. Sums are compared to nine decimals, so that 0.1 + 0.2 ties with 0.3.
 """
 

@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from quorum.api.answers import cell_text, known_cell
-from quorum.api.answers import grade as grade
 from quorum.errors import InputError, explained_imports
 from quorum.reranking.given import choose_given, given_set
 from quorum.reranking.selector import ConfidenceKind
@@ -108,7 +107,9 @@ def _rows(
             f"`texts` must be a list of solutions to one problem; got a {type(texts).__name__}. For the "
             "problems of a DataFrame, use df.groupby('problem')['generation'].apply(quorum.rerank)."
         )
-    rows = [_row(text) if isinstance(text, Mapping) else {"generation": cell_text(text)} for text in texts]
+    rows: list[dict[str, Any]] = [
+        _row(text) if isinstance(text, Mapping) else {"generation": cell_text(text)} for text in texts
+    ]
     columns = {} if scores is None else scores if isinstance(scores, Mapping) else {"reward_model_score": scores}
     for name, column in columns.items():
         values = [known_cell(value) for value in column]

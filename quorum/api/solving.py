@@ -6,7 +6,7 @@ from contextlib import nullcontext
 from dataclasses import KW_ONLY, dataclass, field, fields, replace
 from functools import cached_property
 from threading import Lock
-from typing import Any
+from typing import Any, cast
 
 from quorum.errors import InputError, explained_imports
 from quorum.loading import models as load
@@ -145,7 +145,8 @@ class Solver:
     @explained_imports()
     def _loaded(self) -> tuple[Sampler, Evaluator | None, solver.SolveOptions, tuple[str, ...]]:
         """The models, how to solve, and the notes to add to each solution."""
-        generator, evaluator = with_own_keys(self.generator, self._evaluator)
+        models = with_own_keys(self.generator, self._evaluator)
+        generator, evaluator = cast(tuple[str | Sampler, str | Evaluator | None], models)
         evaluator_name = evaluator if isinstance(evaluator, str) else None
         names = [name for name in (generator, evaluator) if isinstance(name, str)]
         load.check_option("--device", self.device, *names)

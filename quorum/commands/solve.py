@@ -63,7 +63,7 @@ def run(args: argparse.Namespace) -> int:
         check_not_read([args.input], args.output)
     args.json = args.json or (args.output is not None and names_format(args.output) and not _began_as_text(args))
     given = vars(args) if args.config is None else _configured(args)
-    options = {
+    options: dict[str, Any] = {
         field.name: field.default if given[field.name] is None else given[field.name]
         for field in fields(Solver)
         if field.init

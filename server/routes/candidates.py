@@ -73,7 +73,11 @@ class CandidateBody(Body):
     def as_row(self) -> dict[str, Any]:
         """The same in the fields of a sample row."""
         columns = {name: value for name, value in (self.scores or {}).items() if name not in _NO_COLUMNS}
-        named: dict[str, Any] = {"generation": self.text, "predicted_answer": self.answer, "reward_model_score": self.score}
+        named: dict[str, Any] = {
+            "generation": self.text,
+            "predicted_answer": self.answer,
+            "reward_model_score": self.score,
+        }
         named |= self.model_dump(exclude={"text", "answer", "score", "scores"})
         return columns | {name: value for name, value in named.items() if value is not None}
 

@@ -15,7 +15,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from quorum.errors import QuorumError
-from quorum.reranking.stopping.rules import DEFAULT_SLOTS
+from quorum.reranking.stopping.race import DEFAULT_SLOTS
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 from quorum.server.connection import KEEP_ALIVE, EventStream, event_bytes, unless_disconnected
 from quorum.server.defaults import sample_size, solve_timeout_s

@@ -7,7 +7,6 @@ entry in EVALUATORS, a new entry point one in CHOOSING or SCORING; a test fails 
 import contextlib
 import io
 import json
-import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from itertools import product
@@ -25,6 +24,7 @@ from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import ALIASES, STRATEGIES
 from quorum.server.app import create_app
 from quorum.server.settings import ServeSettings
+from tests.processes import wait_until
 from tests.recorded_models import RecordedModels, Shortest, demo_problems, load_recorded, rows_of
 
 SIZES = (1, 4, 64)
@@ -161,9 +161,7 @@ def cells(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], 
                 load = RecordedModels(None if name == "none" else name)
                 app = create_app(ServeSettings(), load, preload=["tests.recorded_models"])
                 server = stack.enter_context(TestClient(app, base_url="http://localhost"))
-                while not (app.state.service.engine.is_ready and app.state.service.text_engine.is_ready):
-                    assert app.state.service.engine.failure is None
-                    time.sleep(0.02)
+                wait_until(lambda: app.state.service.engine.is_ready and app.state.service.text_engine.is_ready)
                 found[kind] = Cell(folder, server, name, question, 4)
             return found[kind]
 
@@ -242,6 +240,39 @@ def test_a_solution_has_one_score(cells: Callable[[str], Cell], kind: str) -> No
         else:
             assert SCORING[name](cell, texts) == pytest.approx(together, abs=1e-4)
     assert kind not in (NEW, "embedded") or together[0] > max(together[1:])
+
+
+def test_named_scores_reach_the_selector(cells: Callable[[str], Cell], tmp_path: Path) -> None:
+    """The reranker learns that `oracle_score` is nearly always right. Then it follows that column to any answer."""
+    cell, known = cells("none"), [row for rows in list(demo_problems().values())[-30:] for row in rows[:6]]
+    is_right = [quorum.grade(row["generation"], expected=row["expected_answer"]) for row in known]
+    taught = [{**row, "oracle_score": 0.1 + 0.8 * right} for row, right in zip(known, is_right, strict=True)]
+    reranker = str(tmp_path / NEW)
+    quorum.train_reranker(taught, scores=["oracle_score"]).save(reranker)
+    app = create_app(ServeSettings(), RecordedModels(reranker), preload=["tests.recorded_models"])
+    with TestClient(app, base_url="http://localhost") as server:
+        wait_until(lambda: app.state.service.engine.is_ready)
+        for favourite in (0, 3):
+            scores = [0.9 if i == favourite else 0.1 for i in range(4)]
+            rows = [{**row, "oracle_score": score} for row, score in zip(cell.rows, scores, strict=True)]
+            texts = [row["generation"] for row in rows]
+            given = [{"text": row["generation"], "scores": {"oracle_score": row["oracle_score"]}} for row in rows]
+            chosen = (
+                quorum.rerank(texts, {"oracle_score": scores}, problem=cell.question, evaluator=reranker).index,
+                command("rerank", cell.file(rows), "--evaluator", reranker, "--workers", "1")[0]["sample"],
+                command("rerank", replace(cell, evaluator=reranker).scored(rows), "--workers", "1")[0]["sample"],
+                server.post("/v1/rerank", json={"question": cell.question, "candidates": given}).json()["index"],
+            )
+            assert chosen == (favourite,) * 4
+
+
+def test_a_score_can_go_into_a_named_column(cells: Callable[[str], Cell]) -> None:
+    cell = cells(NEW)
+    usual = [json.loads(line) for line in Path(cell.scored(cell.rows)).read_text().splitlines()]
+    output = cell.folder / "named.jsonl"
+    command("score", cell.file(cell.rows), "--evaluator", cell.evaluator, "--column", "own_score", "-o", str(output))
+    expected = [{**row, "own_score": found["reward_model_score"]} for row, found in zip(cell.rows, usual, strict=True)]
+    assert [json.loads(line) for line in output.read_text().splitlines()] == expected
 
 
 def test_every_route_is_in_the_table(cells: Callable[[str], Cell]) -> None:
