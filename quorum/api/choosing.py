@@ -17,6 +17,7 @@ from quorum.reranking.strategy_selector import Calibration
 if TYPE_CHECKING:
     from quorum.models import Evaluator
 
+_NUMBERS = ("reward_model_score", "num_generated_tokens")
 Scores = Iterable[float | None]
 
 
@@ -116,7 +117,7 @@ def _rows(
         if len(values) != len(rows):
             raise InputError(f"`scores` must have one score for each of the {len(rows)} texts; got {len(values)}.")
         for row, value in zip(rows, values, strict=True):
-            row[name] = None if value is None else float(value)
+            row[name] = _number(name, value)
     return rows
 
 
@@ -125,7 +126,15 @@ def _row(fields: Mapping[str, Any]) -> dict[str, Any]:
         found = ", ".join(map(str, fields)) or "no fields"
         raise InputError(f"a row needs the field `generation` or `predicted_answer`; got {found}.")
     row = {name: known_cell(value) if isinstance(value, float) else value for name, value in fields.items()}
+    row |= {name: _number(name, known_cell(fields[name])) for name in _NUMBERS if name in fields}
     return row | {name: cell_text(fields[name]) for name in ("generation", "predicted_answer") if name in fields}
+
+
+def _number(name: str, value: Any) -> float | None:
+    try:
+        return None if value is None else float(value)
+    except (TypeError, ValueError):
+        raise InputError(f"`{name}` must be a number; got {value!r}.") from None
 
 
 def _loaded(evaluator: "str | Path | Evaluator | None") -> "tuple[Evaluator | None, Mapping[str, Calibration] | None]":
@@ -133,6 +142,8 @@ def _loaded(evaluator: "str | Path | Evaluator | None") -> "tuple[Evaluator | No
         return evaluator, None
     path = Path(evaluator)
     file = path.stat() if path.exists() else None
+    if file is None and path.suffix == ".json":
+        raise InputError(f"there is no file {path}. Train a reranker: quorum train reranker SAMPLES -o {path}")
     return _load(str(evaluator), None if file is None else (file.st_ino, file.st_mtime_ns))
 
 
