@@ -18,7 +18,9 @@ HESITATIONS = ("wait", "however", "but ", "alternatively", "hmm", "maybe", "perh
 QUICK_CHARS = 6_000_000  # the budget of a report or a plan: a few seconds of reading
 TRAINING_CHARS = 100_000_000
 SAMPLE_COST = 100  # of a sample beside its text, in characters
-MIN_PROBLEMS = 100  # that are kept whatever they cost
+MIN_PROBLEMS = 100  # that are kept beyond the budget, if they cost at most MAX_EXCESS more
+MAX_EXCESS = 20_000_000
+ALWAYS_KEPT = 30  # problems
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +95,9 @@ class Excerpts:
         excerpt = self.by_problem[problem_id][sample] = excerpt_of(generation, reasoning)
         self._costs[problem_id] += SAMPLE_COST + len(excerpt.text)
         self._chars_left -= SAMPLE_COST + len(excerpt.text)
-        while self._chars_left < 0 and len(self._kept) > MIN_PROBLEMS:
+        while self._chars_left < 0 and len(self._kept) > (
+            MIN_PROBLEMS if self._chars_left > -MAX_EXCESS else ALWAYS_KEPT
+        ):
             negated, dropped = heapq.heappop(self._kept)
             self._lowest_dropped = -negated
             self._chars_left += self._costs.pop(dropped)

@@ -29,7 +29,7 @@ from quorum.types import FloatArray
 CALIBRATED = ("mistral", "chatgpt", "llama", "svamp", "qwen", "qwen_train", "llama_gsm8k", "llama_8b", "qwen3_small")
 SIZES = (1, 2, 4, 8, None)  # None is all samples
 RISKS = (0.1, 0.2)
-NUM_PROBLEMS, NUM_DRAWS = (25, 100), 4
+NUM_PROBLEMS, NUM_DRAWS = (25, 100), 3
 # A set, what scored it, and a file with the scores if they are not the set's own. Those of programs are from
 # `quorum score --evaluator programs:MODEL`, for four solutions to each problem with right and wrong ones among them.
 SCORED = (
@@ -42,7 +42,7 @@ SCORED = (
 def gains() -> Iterator[str]:
     """The cross-validated gain on every set."""
     head = "problems x samples", "vote, %", "reranker", "with 4 samples", "weighted vote", "knowing the model"
-    for names in (WORD_PROBLEMS, RECENT_MODELS, [*GYM, *zero_eval.GROUPS]):
+    for names in (WORD_PROBLEMS, RECENT_MODELS, GYM, zero_eval.GROUPS):
         yield from _head("solutions by", *head)
         means = []
         for name in names:

@@ -157,6 +157,8 @@ class Reranker(StoredReranker):
             excerpts = [excerpt_of(c.generation, c.reasoning) for c in candidates]
         else:
             excerpts = [excerpt_of(c.generation, max_whole=MAX_WHOLE_OF_VERSION_1) for c in candidates]
+            if any(c.model for c in candidates):  # an unknown model counted as another one
+                candidates = [replace(c, model=c.model or "") for c in candidates]
         return Solutions(problem.strip(), candidates, excerpts, labels)
 
 
