@@ -33,7 +33,7 @@ COPY = 0.97  # share of equal answers from which a column may be the model's own
 MIN_PROBLEMS = 8  # from which that is suspicious
 
 _GOLD = re.compile(
-    r"gold|(?<![a-z])(?:gts?|refs?)(?![a-z])|ground|truth|referen|target|expect|standard|oracle|标准|参考"
+    r"gold|(?<![a-z])(?:gts?|refs?)(?![a-z])|ground|truth(?!ful)|referen|target|expect|standard|oracle|标准|参考"
 )
 _MAYBE_GOLD = re.compile(r"true|correct(?!ion|ed)|actual|real|right|label|正确")  # unless the name is also a model's
 _GRADE = re.compile(
@@ -99,6 +99,7 @@ def readings(head: Head, given: Mapping[str, str]) -> list[Reading]:
         columns = [own]
     else:
         columns = [c for c in head.columns() if c.path not in taken and _can_be_solutions(c)]
+        columns = [c for c in columns if not own or c.path == own.path or not JUDGE.search(c.name.lower())]
         columns = sorted(columns, key=lambda c: -_points_by_name(c) - c.prose)[:MAX_SOLUTIONS]
     found = [reading for column in columns for reading in _Solutions(head, column, given, named).readings()]
     return sorted(found, key=lambda reading: -reading.points)
@@ -151,6 +152,7 @@ class _Solutions:
         self.column, self.given = head.column(column.path), given
         known = [field for field in _OWN if field in named and named[field].path == column.path]
         self.is_known = bool(known)
+        self.is_named_reference = "expected_answer" in named and named["expected_answer"].path == column.path
         is_text = column.prose > 0 or column.names[0] in WORKED
         self.field = known[0] if known else "generation" if is_text else "predicted_answer"
         named = named if known else named_columns(head, {**given, self.field: column.name})
@@ -163,8 +165,7 @@ class _Solutions:
         """A reading for each column that may be the reference, for each that may hold grades, and one with neither."""
         for reference in self._references():
             problem = self._problem(reference)
-            is_fixed = not problem or reference.is_fixed_for(problem) or "expected_answer" in self.given
-            if is_fixed and (reading := self._with_reference(reference, problem)):
+            if reading := self._with_reference(reference, problem):
                 yield reading
         problem = self._problem(None)
         is_meant = self.is_known or self.column.is_named(MODEL) or self.column.names[0] in WORKED
@@ -232,6 +233,9 @@ class _Solutions:
             return [self.named["expected_answer"]]
         taken = [self.named[field] for field in self.given]
         columns = [c for c in self.others if c not in taken and not c.is_mixed and _can_be_reference(c)]
+        own = scope_of(self.column.path)
+        if own and "problem" in self.named and not scope_of(self.named["problem"].path):  # samples hold no references
+            columns = [c for c in columns if c.path[:1] != own[:1] or is_gold(c)]
         columns.sort(key=lambda column: (not is_gold(column), not column.is_named(_ANSWER)))
         return columns[:MAX_REFERENCES]
 
@@ -281,7 +285,17 @@ class _Solutions:
         is_meant = is_meant and (self.is_known or self.field == "generation")
         if not (is_related or is_hint or is_meant) or (is_copy and not (has_name or is_known)):
             return None
-        points = self._points(problem) + is_related * min(2, 1 + 4 * (share(hits) - chance)) + is_hint * share(hits)
+        is_fixed = not problem or reference.is_fixed_for(problem) or "expected_answer" in self.given
+        if not is_fixed and (not is_related or share(hits) >= MIN_AGREEMENT):  # otherwise problems share their texts
+            return None
+        if self.is_named_reference and not has_name:  # agreement cannot tell which of two columns is the model's
+            return None
+        points = (
+            self._points(problem)
+            - 1.5 * (not is_fixed)
+            + is_related * min(2, 1 + 4 * (share(hits) - chance))
+            + is_hint * share(hits)
+        )
         points += has_name + 0.5 * is_known + 0.3 * reference.is_named(_ANSWER) - 0.6 * reference.prose
         points -= 1.5 * (is_copy and not has_name)
         columns = self._columns(problem) | {"expected_answer": reference}

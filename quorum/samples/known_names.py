@@ -18,7 +18,7 @@ WORKED = ("solution", "text", "content")  # the model's solution or the referenc
 OPEN = ("label", "correct", "answer")  # names of expected answers that also have other meanings
 MODEL = re.compile(
     r"pred|resp|gen|output|complet|(?<!reward_)model|sampl|extract|pars|assistant|cand|llm|attempt|repl[yi]|rollout|guess|hat\b"
-    r"|vot|maj|student|submi|chosen|select|best|greedy|tries|think|thought|reasoning"
+    r"|vot|maj|student|submi|chosen|select|best|greedy|execut|tries|think|thought|reasoning"
 )
 JUDGE = re.compile(r"judg|critique|feedback|verif|eval|grad|review|system")
 MAX_NUMBERS = 32  # further columns with a number for each sample

@@ -114,7 +114,7 @@ class PlainTable:
         names = {field: shown_keys([name]) for field, name in layout.names.items()}
         text = f"Expected answers were read from `{names['expected_answer']}`, solutions from "
         text += f"`{names.get('generation') or names['predicted_answer']}`."
-        found = (r for r in readings(self.head, {}) if any(r.hits) and "expected_answer" in r.columns)
+        found = (r for r in readings(self.head, {}) if share(r.hits) > 0.1 and "expected_answer" in r.columns)
         for advice in self._advice(found)[:1]:
             return f"{text} Other columns fit better ({advice.result}): add {advice.options}."
         return f"{text} If other columns have them, name these with --field."

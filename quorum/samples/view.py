@@ -54,6 +54,7 @@ class Column:
             if text and isinstance(text, str):
                 names.append(plain_name(text))
                 names += [names[-1][:-1]] if is_listed and names[-1].endswith("s") else []
+                names += [names[-1].removesuffix("_list")] if is_listed and names[-1].endswith("_list") else []
                 if plain_name(text) not in _WRAPPERS:
                     break
             is_listed = step == ELEMENTS
