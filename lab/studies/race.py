@@ -53,8 +53,8 @@ THRESHOLDS = (0.7, 0.8, 0.9, 0.95, 0.98, 0.995)  # of Adaptive-Consistency
 NUM_ORDERS = 12
 RACE = "race:3:8"
 LIVE_SETS = ("aime_hmmt_qwen3_4b_k128", "math100_r1_llama8b_k32_long")
-LIVE_PROBLEMS, LIVE_SAMPLES, LIVE_THREADS = 30, 32, 10
-SAMPLE_S, TICK_S = 15.0, 0.3  # for a sample of average length, and between its pieces
+LIVE_PROBLEMS, LIVE_SAMPLES, LIVE_THREADS = 20, 32, 10
+SAMPLE_S, TICK_S = 10.0, 0.4  # for a sample of average length, and between its pieces
 
 
 def read(name: str, *, page_bytes: int = 0) -> Sequence[GradedProblem]:
