@@ -34,6 +34,7 @@ from quorum.commands.train import TRAINERS
 from quorum.config import check_recipe
 from quorum.embedded import DEMO_SAMPLES
 from quorum.errors import InputError
+from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import STRATEGIES
 from quorum.server.settings import ServeSettings
 from tests.scripted_server import scripted_server
@@ -66,7 +67,7 @@ def test_runs(page: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
     names: dict[str, Any] = {}
     examples = blocks(page, "bash", "python", "javascript")
     sources = "".join(source for _, source, _ in examples)
-    with server_for(sources) as url, patch.dict(STRATEGIES):  # an example adds a strategy
+    with server_for(sources) as url, patch.dict(STRATEGIES), patch.dict(SELECTORS):  # examples add to them
         for language, source, output in examples:
             if language == "python":
                 run_python(source.replace(SERVER, url), names)
