@@ -83,6 +83,8 @@ def local_folder(name: str, kind: Kind = "generator") -> Path | None:
     Raises:
         InputError: see `check_model_folder`.
     """
+    if name.endswith(".json") and not os.path.exists(name):
+        raise InputError(f"there is no file {name}. Correct the path.")
     looks_like_a_path = name.startswith((".", "/", "~")) or name.endswith("/") or name.count("/") > 1
     if not looks_like_a_path and not os.path.exists(name):
         return None

@@ -147,7 +147,7 @@ class _Runner:
         checked = self._module.SamplingParams(output_kind=kind, **params)
         with self._lock:
             request = next(self._ids)
-            self._engine.add_request(request, {"prompt_token_ids": list(tokens)}, checked)
+            self._engine.add_request(request, {"type": "token", "prompt_token_ids": list(tokens)}, checked)
         return request
 
     def step(self, requests: Collection[str]) -> dict[str, Any]:

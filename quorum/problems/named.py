@@ -89,7 +89,7 @@ def _split(problem_set: str, split: str) -> list[ProblemRow]:
         reason = str(error).partition(" Check the name")[0]
         raise InputError(f"{reason} Check the split and the network, or save its problems as {path}.") from error
     _write(path, [row.to_json() for row in rows])
-    return rows
+    return list(read_problems([path]))  # as later runs get them, or their stages would count as changed
 
 
 def _apart(name: re.Match[str], rows: Sequence[ProblemRow], held_out: Sequence[HeldOut]) -> list[ProblemRow]:

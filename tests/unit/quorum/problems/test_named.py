@@ -54,6 +54,14 @@ def test_held_out_problems_are_left_out_of_training(capsys):
     assert "math:train: leaving out 1 of 40 problems" in capsys.readouterr().err
 
 
+def test_a_split_is_downloaded_once_and_gives_the_same_file_later(monkeypatch):
+    records = iter([{"question": f"What is {n} + 1?", "answer": f"<<{n}+1={n + 1}>>\n#### {n + 1}"} for n in range(9)])
+    monkeypatch.setattr("quorum.problems.read._hub_records", lambda name, config, split: records)
+    first = resolved("gsm8k:train[2:]")
+    assert len(problems(first.data[0].path)) == 7
+    assert resolved("gsm8k:train[2:]") == first
+
+
 def test_files_stay_as_they_are(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("math:train").touch()
