@@ -6,7 +6,9 @@ Uses grading/cluster.jsonl and grading/pairs.jsonl in the folder QUORUM_TEST_DAT
 spellings of fractions, which both sides grade correctly, so that only the times matter.
 
 Math-Verify is called as in its documentation, `verify(parse(gold), parse(answer))`, with the answers between dollar
-signs. Without them, it reads answers as plain text. Caches are emptied first, unless a time is called warm.
+signs. Without them it is faster, but only because it does not parse LaTeX, so that is no comparison. Caches are emptied
+first, unless a time is called warm. The pairs are Quorum's regression tests; `quorum.lab.studies.answer_laws` compares
+accuracy on real references.
 """
 
 import json
@@ -66,7 +68,6 @@ def bench_clustering(problems: Rows) -> None:
         "Quorum": cluster,
         "Math-Verify, every answer": verify_clusters,
         "Math-Verify, distinct answers": verify_distinct,
-        "Math-Verify, distinct, without $": partial(verify_distinct, delimiter=""),
     }
     found: dict[str, list[Labels]] = {}
 
@@ -74,7 +75,7 @@ def bench_clustering(problems: Rows) -> None:
         clear_caches()
         found[name] = [methods[name](problem["answers"]) for problem in problems]
 
-    times = take_turns(*(partial(work, name) for name in methods), rounds=ROUNDS)
+    times = take_turns(*(partial(work, name) for name in methods), rounds=ROUNDS, clock=time.process_time)
     truths = [problem["truth"] for problem in problems]
     for name, seconds in zip(methods, times, strict=True):
         precision, recall = precision_and_recall(truths, found[name])
@@ -87,7 +88,7 @@ def bench_clustering(problems: Rows) -> None:
     print()
 
 
-def verify_clusters(answers: Sequence[str | None], delimiter: str = "$") -> Labels:
+def verify_clusters(answers: Sequence[str | None]) -> Labels:
     """Compare each answer with the first answer of every cluster so far."""
     firsts: list[str] = []
     labels: Labels = []
@@ -95,7 +96,7 @@ def verify_clusters(answers: Sequence[str | None], delimiter: str = "$") -> Labe
         if answer is None:
             labels.append(None)
             continue
-        text = f"{delimiter}{answer}{delimiter}"
+        text = f"${answer}$"
         label = next((i for i, first in enumerate(firsts) if verify(parse(first), parse(text))), len(firsts))
         if label == len(firsts):
             firsts.append(text)
@@ -103,9 +104,9 @@ def verify_clusters(answers: Sequence[str | None], delimiter: str = "$") -> Labe
     return labels
 
 
-def verify_distinct(answers: Sequence[str | None], delimiter: str = "$") -> Labels:
+def verify_distinct(answers: Sequence[str | None]) -> Labels:
     distinct = list(dict.fromkeys(answer for answer in answers if answer is not None))
-    numbers = dict(zip(distinct, verify_clusters(distinct, delimiter), strict=True))
+    numbers = dict(zip(distinct, verify_clusters(distinct), strict=True))
     return [None if answer is None else numbers[answer] for answer in answers]
 
 
@@ -133,7 +134,6 @@ def bench_grading(pairs: Rows) -> None:
     graders: dict[str, Callable[[str, str], bool | None]] = {
         "Quorum": lambda a, b: {Grade.EQUAL: True, Grade.UNEQUAL: False}.get(grade(candidate=a, expected=b)),
         "Math-Verify": lambda a, b: bool(verify(parse(f"${b}$"), parse(f"${a}$"))),
-        "Math-Verify, without $": lambda a, b: bool(verify(parse(b), parse(a))),
     }
     medians: dict[str, list[float]] = {name: [] for name in graders}
     warm: dict[str, float] = {}

@@ -11,6 +11,8 @@ from typing import TypeAlias
 
 Rewrite: TypeAlias = Callable[[str, Random], str | None]
 
+SENTENCE = "So the result is "
+
 _TOKEN = re.compile(
     r"\\(?:text\w*|mbox|math[a-z]+|operatorname|begin\s*\{array\}|begin|end)\s*\{[^{}]*\}|\\(?:left|right)\s*(?:\\[{}|]|[^\\\w])"
     r"|\\[A-Za-z]+|\\.|\d+(?:(?:[.,]|\{,\}|,\\!| )\d+)*|\.\d+|\.{3}|[<>!]=|\*\*|[A-Za-z]{3,}|\s+|.",
@@ -93,9 +95,16 @@ def reordered(reference: str, _: Random) -> str | None:
     return " ".join([*terms[1:], first]).removeprefix("+")
 
 
+def _places(text: str | None, pattern: str) -> list[int]:
+    """Where a pattern matches, outside what is no value: the index in `y_2 =` and in `c_1`, and the power of a unit."""
+    ignored = r"\A\w_\{?\d+\}?(?=\s*=)|[ac]_\{\d\}|\\(?:text|mbox|mathrm)\s*\{[^{}]*\}\s*\^\{?-?\d"
+    blanked = re.sub(ignored, lambda found: " " * len(found[0]), text or "")
+    return [found.start() for found in re.finditer(pattern, blanked)]
+
+
 def other_digit(reference: str, rng: Random) -> str | None:
     text = formula(reference)
-    places = [found.start() for found in re.finditer(r"\d", text or "")]
+    places = _places(text, r"\d")
     if text is None or not places:
         return None
     place = rng.choice(places)
@@ -104,7 +113,7 @@ def other_digit(reference: str, rng: Random) -> str | None:
 
 def other_sign(reference: str, rng: Random) -> str | None:
     text = formula(reference)
-    places = [found.start() for found in re.finditer(r"[-+](?!\s*0(?![.\d]))", text or "")]
+    places = _places(text, r"[-+](?!\s*0(?![.\d]))")
     if text is None or not places:
         return f"-{text}" if text and _expression(text) and re.search("[1-9]", text) else None
     place = rng.choice(places)
@@ -132,6 +141,12 @@ def without_element(reference: str, rng: Random) -> str | None:
     return opening + "".join(parts).lstrip(",+ ") + closing
 
 
+def in_sentence(reference: str, _: Random) -> str | None:
+    if r"\boxed" in reference or reference.count("{") != reference.count("}"):
+        return None
+    return rf"{SENTENCE}$\boxed{{{formula(reference) or reference}}}$, as claimed."
+
+
 KEEPING: dict[str, Rewrite] = {
     "no spaces": lambda reference, _: _in_formulas(reference, lambda tokens: _spaced(tokens, "")),
     "spaces everywhere": lambda reference, _: _in_formulas(reference, lambda tokens: _spaced(tokens, " ")),
@@ -139,6 +154,7 @@ KEEPING: dict[str, Rewrite] = {
     r"\left and \right": sized,
     "a name in front": named,
     "order of terms": reordered,
+    "a box in a sentence": in_sentence,
 }
 CHANGING: dict[str, Rewrite] = {
     "a digit": other_digit,

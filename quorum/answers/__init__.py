@@ -4,9 +4,9 @@
 `marks.py` finds the final answer: the last box or tag (`boxes.py`) or statement (`statements.py`), or else a value in
 the text's conclusion (`conclusion.py`, `numbers.py`).
 
-`equivalence.py` reads answers as their problem asks, such as the letter of a choice, and compares their canonical keys.
-An answer is cleaned (`cleaning.py`), parsed (`lexer.py`, `parser.py`) and evaluated (`numeric.py`, `exact.py`);
-`keys.py` turns the result into a key.
+`asked.py` and `choices.py` read an answer as its problem asks, and `equivalence.py` compares canonical keys. An answer
+is cleaned (`cleaning.py`, `names.py`), parsed (`lexer.py`, `words.py`, `parser.py`) and evaluated (`numeric.py`,
+`exact.py`); `keys.py` turns the result into a key.
 """
 
 from quorum.answers.asked import as_asked

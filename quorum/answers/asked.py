@@ -178,7 +178,7 @@ def _as_hour(answer: str, problem: str, expected: str) -> str:
 
 _LETTERS = re.compile(
     r"\\(?:text\w*|math[a-z]+|operatorname|begin\{array\}|begin|end)\s*\{[^{}]*\}"
-    r"|\\[A-Za-z]+|[a-z]{3,}|[A-Za-z](?:_\{?\d\}?)?"
+    r"|\\[A-Za-z]+|[a-z]{3,}|[A-Za-z](?:_\d)?"
 )
 _DEFINITION = re.compile(r"[\s$]*[A-Za-z]\s*(?:\\left)?\(\s*([a-z])\s*(?:\\right)?\)\s*=")
 _ASKS_FAMILY = re.compile(
@@ -187,7 +187,9 @@ _ASKS_FAMILY = re.compile(
     r"|all (?:\w+ ){0,3}(?:functions|polynomials)",
     re.IGNORECASE,
 )
-_CONSTANT = re.compile(r"[ABCDKabck](?:_\{?\d\}?)?")
+_CONSTANT = re.compile(r"[ABCDKabck](?:_\d)?")
+_INDEX = re.compile(r"\s*_\s*(?:\{\s*(\d)\s*\}|(\d))")
+_NO_CONSTANT = re.compile(r"([A-Za-z](?:_\d)?)\s*(?:=|_(?!\d))")  # a name, or a sequence such as a_n
 _STEP = re.compile(r"floor|ceil|[⌊⌈]|\(\s*-\s*1\s*(?:\\right)?\)\s*\^")
 _DECLARED = re.compile(
     r"(integers?|natural numbers?|reals?|real numbers?)\s+\$?([a-z](?:\$?(?:,|,? and)\s*\$?[a-z])*)\b"
@@ -202,8 +204,10 @@ def _renamed(answer: str, problem: str, expected: str) -> str:
         answer = _with_letters(answer, _by_domain(problem))
     if not _CONSTANT.search(answer) or not _ASKS_FAMILY.search(problem):
         return answer
+    answer, problem = (_INDEX.sub(r"_\1\2", text) for text in (answer, problem))
     given = {letter for formula in _FORMULA.finditer(problem) for letter in _LETTERS.findall(formula[0])}
     given = given or set(re.findall(r"(?<![A-Za-z])[B-Zb-z]\b|\b[Aa]\b(?! [a-z]{2})", problem))
+    given |= set(_NO_CONSTANT.findall(answer))
     free = sorted({name for name in _LETTERS.findall(answer) if _CONSTANT.fullmatch(name)} - given)
     if not 0 < len(free) <= 3 or len(answer.strip("$() ")) == 1:
         return answer

@@ -51,7 +51,7 @@ _EXPONENT = re.compile(r"\^\s*\{(?!\s*(?:\*|\\(?:ast|star|prime)|\(|-\s*1\s*\}))
 
 def is_name(left: str) -> bool:
     r"""Whether the left side of an equation is a name: `k`, `\det A` and `\text{Largest } k`, but not `2x` or `|x|`."""
-    if len(left) > _MAX_NAME:
+    if len(left) > _MAX_NAME or len(items(left)) > 1:
         return False
     shape = _shape(left)
     if shape[-1:] in "xX" and len(shape) > 1 and _CONDITION.search(left):
@@ -83,7 +83,7 @@ def _character(token: Token) -> str:
     return "1" if kind == "num" else value[-1] if kind == "op" and value in r"\{([_^'*|:" else "?"
 
 
-_NEXT_EQUATION = re.compile(r"(?<=[\w)}])\s*(?:\\q?quad|\n)\s*(?=[A-Za-z](?:_\{?\w\}?)?\s*=)")
+_NEXT_EQUATION = re.compile(r"(?<=[\w)}]) *+(?:\\q?quad|\n)\s*(?=[A-Za-z](?:\s*_[\s{]*\w[\s}]*)?\s*=)")
 _COORDINATE = re.compile(r"(?<![A-Za-z\\])[a-z]{0,2}[xyz]")
 
 

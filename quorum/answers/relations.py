@@ -267,7 +267,7 @@ def relation_key(node: nodes.Relation, policy: Policy) -> str:
     for left, operator, right in _pairs(node):
         if operator in (">", ">="):
             left, operator, right = right, _FLIPPED[operator], left
-        if operator in _ORDER | {"="}:
+        if operator in _ORDER | {"="} and (variables(left) or variables(right)):
             ratios = certified(lambda a=left, b=right, o=operator: _up_to_factor(a, b, keep_sign=o not in ("=", "!=")))  # type: ignore[misc]
             links.append(f"{operator}{ratios}")
         else:
