@@ -41,7 +41,7 @@ def end_of_solution(text: str, answered: int) -> int:
     first = min(answered, digit.end()) if digit else answered
     found = (_SPECIAL_TOKEN.search(text, first), _MINERVA_END.search(text, answered))
     cuts = [cut.start() for cut in found if cut] + [text.find("[INST]", first)]
-    for start in sorted(_questions(text)):
+    for start in sorted(_questions(text)) if ":" in text or "#" in text or "：" in text else ():
         if answered <= start or _CONCLUSION.search(text[max(0, start - _CONCLUSION_REACH) : start]):
             cuts.append(start)
             break
@@ -77,7 +77,7 @@ _RESULT = re.compile(  # a value with its unit, or a closed formula
     r"|\S\$|\\[)\]]|\S\*\*)\Z"
 )
 _PROSE = re.compile(r"(?<![\\A-Za-z])[^\W\d_]{2}")
-_OPEN_FORMULA = re.compile(r"(?<!\\)\\[(\[](?:[^\\]|\\[^()\[\]])*+\\?\Z")
+_OPEN_FORMULA = re.compile(r"\\(?<!\\\\)[(\[](?:[^\\]|\\[^()\[\]])*+\\?\Z")
 _ENDING_REACH = 300  # characters
 _MIN_BROKEN = 40  # characters; a shorter text may be nothing but an answer
 
@@ -88,13 +88,23 @@ def ending(text: str) -> Ending:
     "She has 18 apples." and "9 * 2 = 18 apples" are whole, "She has 18 apples" is open, and "She has 18 apples and" is
     broken.
     """
-    if not _PROSE.search(text, 0, _ENDING_REACH):
-        return "whole"  # nothing but mathematics, which has no sentences to break off
+    if is_broken(text):
+        return "broken"
     tail = text[-_ENDING_REACH:].rstrip()
-    if len(tail) >= _MIN_BROKEN and _OPEN_FORMULA.search(tail):
-        return "broken"
-    if _SENTENCE_END.search(tail[-24:]):
-        return "whole"
-    if len(tail) >= _MIN_BROKEN and _DANGLING.search(tail, len(tail) - 16):
-        return "broken"
-    return "whole" if _RESULT.search(tail[-48:]) else "open"
+    is_whole = _SENTENCE_END.search(tail[-24:]) or _RESULT.search(tail[-48:]) or not _has_sentences(text)
+    return "whole" if is_whole else "open"
+
+
+def is_broken(text: str) -> bool:
+    """Whether a text ends where no author would stop: inside a formula, or after "and" or a plus sign."""
+    tail = text[-_ENDING_REACH:].rstrip()
+    if len(tail) < _MIN_BROKEN:
+        return False
+    may_dangle = tail[-1] not in ".0123456789}$" and _SENTENCE_END.search(tail[-24:]) is None
+    is_open = ("\\" in tail and _OPEN_FORMULA.search(tail)) or (may_dangle and _DANGLING.search(tail, len(tail) - 16))
+    return bool(is_open) and _has_sentences(text)
+
+
+def _has_sentences(text: str) -> bool:
+    """Whether a text is more than mathematics, which has no sentence to break off."""
+    return _PROSE.search(text, 0, _ENDING_REACH) is not None

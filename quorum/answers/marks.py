@@ -37,13 +37,13 @@ class Found(NamedTuple):
 
     Attributes:
         statement: its last answer, if any.
-        solution: the text up to a new turn or question.
-        is_closing: the answer is firm, and the solution ends soon after it.
+        solution: the text up to a new turn or question, for `guess`.
+        has_ended: the solution ends soon after a firm answer, or a new turn or question follows it.
     """
 
     statement: Statement | None
     solution: str
-    is_closing: bool
+    has_ended: bool
 
 
 def find_answer(text: str) -> Found:
@@ -51,9 +51,9 @@ def find_answer(text: str) -> Found:
     text = text[-MAX_SOLUTION:]
     if len(text) > _LONG and end_of_solution(text, 0) == len(text):
         for size in _TAILS:
-            last, _, is_closing = _read(text[-size:])
-            if last and last.certain and last.start >= _CONTEXT:
-                return Found(last, text, is_closing)
+            found = _read(text[-size:])
+            if found.statement and found.statement.certain and found.statement.start >= _CONTEXT:
+                return found
     return _read(text)
 
 
@@ -75,7 +75,7 @@ def last_firm(text: str, *, reach: int = MAX_SOLUTION) -> Statement | None:
 def guess(solution: str, *, last_number: bool) -> str | None:
     """The answer of a text that states none: the whole reply if it is a choice, or else the concluding value."""
     line = solution.rfind("\n", 0, -_CONCLUSION_REACH) + 1
-    reply = _plain(solution[line:] if _DIGIT.search(solution, line) else solution).strip()
+    reply = (solution[line:] if _DIGIT.search(solution, line) else solution).strip()
     if _SHORT_REPLY.fullmatch(reply):
         return tidy(reply)
     is_choice = "\n" not in reply and not reply.startswith("A:")  # which stands for "Answer:"
@@ -92,7 +92,7 @@ def _read(text: str) -> Found:
     kept = [s for s in certain if s.start < stop] or [s for s in found if s.start < stop]
     last = max(kept, default=None)
     is_closing = last is not None and last.firm and stop - last.end <= len(last.answer) + _CLOSING
-    return Found(last, text if stop == len(plain) else plain[:stop], is_closing)
+    return Found(last, plain[:stop], is_closing or stop < len(plain))
 
 
 def _plain(text: str) -> str:

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, fields, replace
 from itertools import islice
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal, TypeAlias, get_args
 
 from flint import fmpq
 
@@ -171,29 +171,25 @@ Node: TypeAlias = (
 )  # fmt: skip
 
 
+_CHILDREN = {  # the fields that hold nodes, from right to left
+    kind: tuple(field.name for field in reversed(fields(kind)) if "Node" in str(field.type)) for kind in get_args(Node)
+}
 MAX_ENTRY_NODES = 2_000
 _CONSTANTS = frozenset(("pi", "e", "i", "I", "infty", "...", "reals", "integers", "rationals", "naturals", "complexes"))
 
 
-def children(node: Node) -> Iterator[Node]:
-    """The direct children of a node."""
-    for name in node.__slots__:
-        value = getattr(node, name)
-        if isinstance(value, tuple):
-            for item in value:
-                if isinstance(item, tuple):
-                    yield from item
-                elif not isinstance(item, str):
-                    yield item
-        elif hasattr(value, "__slots__"):
-            yield value
-
-
 def walk(node: Node) -> Iterator[Node]:
-    """A node and everything below it."""
-    yield node
-    for child in children(node):
-        yield from walk(child)
+    """A node and everything below it, from left to right."""
+    waiting: list[Any] = [node]
+    while waiting:
+        part = waiting.pop()
+        kind = type(part)
+        if kind is tuple:
+            waiting += reversed(part)
+        elif kind in _CHILDREN:
+            yield part
+            for name in _CHILDREN[kind]:
+                waiting.append(getattr(part, name))
 
 
 def as_set(node: Node) -> Node:

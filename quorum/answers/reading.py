@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 
 from quorum.answers.asked import as_asked
 from quorum.answers.choices import has_choices
-from quorum.answers.endings import Ending, end_of_solution, ending
+from quorum.answers.endings import Ending, end_of_solution, ending, is_broken
 from quorum.answers.marks import MAX_SOLUTION, find_answer, guess, last_firm
 from quorum.answers.phrases import chosen_letter
 from quorum.answers.policy import Policy
@@ -147,9 +147,9 @@ class _Sample:
             return self._cut_off()
         if is_cut_off is None and len(self.solution) > _LONG and self._breaks_off_without_answer():
             return self._in_doubt(self._cut_off(), "broken")
-        statement, solution, is_closing = find_answer(self.solution)
+        statement, solution, is_closed = find_answer(self.solution)
         is_marked = statement is not None and statement.certain
-        has_ended = is_cut_off is False or is_closing or len(solution) < len(self.solution)
+        has_ended = is_cut_off is False or is_closed
         end = None if has_ended else ending(solution)
         if end == "broken":
             return self._in_doubt(self._cut_off(), end)
@@ -162,7 +162,7 @@ class _Sample:
         answer = statement.answer if statement else guess(solution, last_number=last_number)
         if answer is None and self.problem is not None and has_choices(self.problem):
             answer = chosen_letter(solution.strip().rpartition("\n")[2])
-        runs_on = is_cut_off is None and is_closing and ending(self.solution) == "broken"
+        runs_on = is_cut_off is None and is_closed and is_marked and is_broken(solution)
         reading = Reading(self._asked(answer), is_marked, is_cut_off=runs_on, has_reasoning=bool(self.closed))
         return reading if end is None else self._in_doubt(reading, end)
 

@@ -259,7 +259,8 @@ def _commits(text: str, marker: Marker, floor: int) -> bool:
     """Whether the marker announces the answer to the problem, without "maybe"."""
     if marker.kind == "roots" or (marker.kind == "reverse" and "answer" not in text[marker.start : marker.end]):
         return False
-    return _HEDGE.search(text, max(floor, marker.start - 80), marker.start) is None
+    start = max(floor, marker.start - 80)
+    return _HEDGE.search(text, max(start, text.rfind("\n", start, marker.start)), marker.start) is None
 
 
 def _takes_sentence(text: str, marker: Marker) -> bool:
