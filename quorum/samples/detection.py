@@ -105,14 +105,32 @@ class Detector:
         """
         if tool := self._options.importer and named(self._options.importer):
             return Detected(tool)
+        ahead = _Ahead(path, records, self._options)
         try:
-            return self._detected(_Ahead(path, records, self._options), is_inner=False)
+            return self._detected(ahead, is_inner=False)
+        except RowError as error:
+            if ahead.parsed:
+                self._advise_skipping(error, itertools.chain(ahead.raw, records))
+            raise
         except Unclear as error:
             if error.advice:
                 raise UnclearFile(path, str(error), error.advice) from error
             raise _error(path, str(error)) from error
         except ValueError as error:
             raise _error(path, f"{error}.") from error
+
+    def _advise_skipping(self, error: RowError, records: Iterator[Numbered]) -> None:
+        """Raise UnclearFile if skipping the bad record is not enough, with all options that are needed."""
+        if self._options.skip_bad_rows:
+            return
+        try:
+            Detector(replace(self._options, skip_bad_rows=True))(error.path, records)
+        except UnclearFile as unclear:
+            advice = [replace(each, arguments=("--skip-bad-rows", *each.arguments)) for each in unclear.advice]
+            question = f"{unclear.question} Also, line {error.line} is unreadable: {error.problem.removesuffix(REMEDY)}"
+            raise UnclearFile(error.path, question.rstrip(), advice) from error
+        except InputError:
+            return
 
     def _detected(self, ahead: _Ahead, *, is_inner: bool) -> Detected:
         while not ahead.parsed and not ahead.is_whole and len(ahead.raw) < AHEAD:

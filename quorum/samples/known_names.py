@@ -73,8 +73,16 @@ def layout_of(head: Head, found: Found, *, ranked_by: str | None = None) -> Layo
     if ranked_by is not None:
         numbers.update((ranked_by, path) for path in paths_named(ranked_by, head.records)[:1])
     numbers = {_own_name(name, path, scope, ranked_by): path for name, path in numbers.items()}
-    values = found["generation"].filled if "generation" in found else []
-    return Layout(columns, numbers, has_bare_numbers=share(isinstance(value, int | float) for value in values) > 0.5)
+    solutions, problem, expected = map(found.get, ("generation", "problem", "expected_answer"))
+    values = solutions.filled if solutions else []
+    are_answers = solutions is not None and len(values) > MIN_ANSWERS and solutions.prose < 0.5
+    repeats = problem is not None and 2 * problem.num_distinct <= len(problem.filled)
+    return Layout(
+        columns,
+        numbers,
+        has_bare_numbers=are_answers or share(isinstance(value, int | float) for value in values) > 0.5,
+        has_repeats=repeats and expected is not None and expected.varies_within(problem) <= 0.5,
+    )
 
 
 def _own_name(name: str, path: Steps, scope: Steps, ranked_by: str | None) -> str:

@@ -41,6 +41,8 @@ def fitting_tables(value: Mapping[str, Any], fits: Callable[[Records], bool]) ->
     tables = {place: records for place, records in itertools.islice(_tables(value), MAX_TABLES) if fits(records)}
     tables = {place: records for place, records in tables.items() if not _is_wrapper(place, tables)}
     tables = _distinct({place: records for place, records in tables.items() if not _has_parent(place, tables)})
+    size = max(map(len, tables.values()), default=0)
+    tables = dict(sorted(tables.items(), key=lambda table: 2 * len(table[1]) < size))  # excerpts come last
     joined = ((place, records) for place, records in _joined_tables(value) if fits(records))
     return tables or dict(itertools.islice(joined, 1))
 

@@ -111,11 +111,14 @@ class Layout:
         columns: field -> path. The solutions, or else the predicted answers, decide which samples a record has.
         numbers: name -> path of further numbers about a sample, such as a second score.
         has_bare_numbers: whether a solution may be a number, as it always may in a spreadsheet.
+        has_repeats: whether rows with the same text are known to be samples of one problem. Another expected answer is
+            then a mistake, and otherwise the sign of another problem.
     """
 
     columns: Mapping[str, Steps]
     numbers: Mapping[str, Steps] = field(default_factory=dict)
     has_bare_numbers: bool = False
+    has_repeats: bool = False
 
     @cached_property
     def scope(self) -> Steps:
@@ -163,7 +166,7 @@ class Layout:
             return origin.problem_id(None, "") + suffix
         if len(samples) > 1 and (first.row_id or first.problem):
             return origin.problem_id(first.row_id, first.problem)
-        return origin.shared_id(first.row_id, first.problem, first.expected_answer)
+        return origin.shared_id(first.row_id, first.problem, None if self.has_repeats else first.expected_answer)
 
     def _fields(self, sample: Sample) -> Fields:
         """The values of a sample under our names, and what else its own object holds."""

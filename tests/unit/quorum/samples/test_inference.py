@@ -108,6 +108,10 @@ UNCONFIRMED = {
             "by": {name: {"work": text(g)} for name, g in zip("wxyz", given, strict=True)},
         }
     ),
+    "an excerpt before the table": {
+        "failures": flat(lambda q, a, g: {"question": q, "response": text("1"), "gold": a})[:5],
+        "results": flat(lambda q, a, g: {"question": q, "response": text(g), "gold": a}),
+    },
     "two tables": {"ours": flat(lambda q, a, g: {"q": q, "work": text(g), "key": a}), "theirs": LISTED},
 }
 
@@ -122,6 +126,13 @@ def test_the_first_printed_command_gives_the_report(
     report = json.loads(capsys.readouterr().out)
     assert report["num_problems"] == 12
     assert report["metrics"][0]["value"] == pytest.approx(ACCURACY)
+
+
+def test_advice_includes_skipping_a_stray_line(tmp_path: Path) -> None:
+    lines = [json.dumps(row) for row in UNCONFIRMED["a vote next to the reference"]]
+    (tmp_path / "a.jsonl").write_text("\n".join([*lines, '"accuracy: 0.625"']))
+    with pytest.raises(UnclearFile, match=r"line 49 is unreadable(?s:.*)add --skip-bad-rows --field generation=work"):
+        grade_samples(tmp_path / "a.jsonl")
 
 
 class Terminal(io.StringIO):
@@ -222,6 +233,11 @@ class TestChecks:
     def test_one_text_with_several_answers_is_several_problems(self) -> None:
         rows = flat(lambda _, a, given: {"question": "Find x in the figure.", "gold": a, "response": text(given)})
         assert summary(grade_samples(rows)) == (12, 48, ACCURACY)
+
+    def test_a_mistyped_reference_is_no_further_problem(self) -> None:
+        rows = flat(lambda q, a, given: {"question": q, "gold": a, "response": text(given)})
+        with pytest.raises(InputError, match="has two expected answers"):
+            grade_samples([*rows[:-1], {**rows[-1], "gold": "0"}])
 
     def test_runs_in_one_file_are_named(self) -> None:
         rows = nested(lambda q, a, given: {"id": q, "gt": a, "samples": list(map(text, given))})
