@@ -44,13 +44,13 @@ def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
     return answer if expected is None else _renamed(_as_hour(answer, problem, expected), problem, expected)
 
 
-_FORMULA = re.compile(r"\$\$?([^$]+)\$|\\\((.+?)\\\)|\\\[(.+?)\\\]", re.DOTALL)
+_FORMULA = re.compile(r"\$\$?([^$]+)\$|\\\((.{1,500}?)\\\)|\\\[(.{1,500}?)\\\]", re.DOTALL)
 _ASKS = re.compile(
     r"\b(?:find|compute|calculate|determine|evaluate|express|simplify|give|enter|what is|what's|"
     r"(?:value|maximum|minimum|length|measure|sum|product|ratio|quantity|expression)s?(?: of)?)\b[\s:,]*|求|则|计算",
     re.IGNORECASE,
 )
-_UNTIL_WORD = re.compile(r"(?:(?!\s[A-Za-z]{2,}\b(?<!sin|cos|tan|log)|[.,?;](?:\s|\Z))[^\n$\u3000-\uffef])+")
+_UNTIL_WORD = re.compile(r"(?:(?!\s[A-Za-z]{2,}\b(?<!sin|cos|tan|log)|[.,?;](?:\s|\Z))[^\n$\u3000-\uffef]){1,200}")
 
 
 def _tokens(formula: str) -> str:

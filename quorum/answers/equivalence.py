@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from enum import Enum
 
 from quorum.answers.asked import as_asked
-from quorum.answers.choices import has_choices as has_choices
 from quorum.answers.keys import Canonical, canonical
 from quorum.answers.policy import Policy
 

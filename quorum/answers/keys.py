@@ -295,9 +295,10 @@ def _chain_key(operands: tuple[Node, ...], policy: Policy) -> str:
             return key
         return relation_key(nodes.Relation(("=",) * (len(operands) - 1), operands), policy)
     constants = [step for step in steps if not variables(step)]
-    calculations = [step for step in constants if not isinstance(step, nodes.Number)]
-    if calculations and not any(node_key(step, policy) == key or is_near(step, last) for step in calculations):
-        raise Unevaluable("no step gives the result")
+    converts = any(isinstance(member, nodes.Quantity | nodes.Degree) for member in operands)  # pi/6 = 30°
+    calculations = [step for step in constants if not (converts or isinstance(step, nodes.Number))]
+    if not all(node_key(step, policy) == key or is_near(step, last) for step in calculations):
+        raise Unevaluable("a step does not give the result")
     if len(steps) == len(operands) - 1 and not constants:
         return relation_key(nodes.Relation(("=",) * len(steps), operands), policy)
     return key

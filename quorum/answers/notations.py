@@ -30,6 +30,7 @@ _WANTS = re.compile(
     re.IGNORECASE,
 )
 _GIVEN = re.compile(r"\b(?:when|whose|that|which|if|such|is written|are written)\b", re.IGNORECASE)
+_ASKING_REACH = 300  # characters
 _SENTENCE_END = re.compile(r"[.?!]\s")
 _COUNTS = re.compile(
     r"\b(?:first|last|units|this)(?: \w+)? digits?\b|\bhow many\b"
@@ -60,12 +61,12 @@ def asked_base(problem: str) -> int | None:
         return None
     asked = []
     for sentence in _SENTENCE_END.split(problem):
-        if _COUNTS.search(sentence):
-            asked.append(10)
+        counts = _COUNTS.search(sentence) is not None
+        asked += [10] * counts
         for found in _ASKED.finditer(sentence):
-            wants = list(_WANTS.finditer(sentence, 0, found.start() if found.start() > 10 else len(sentence)))
-            is_given = bool(wants) and _GIVEN.search(sentence, wants[-1].end(), found.start()) is not None
-            if wants and not is_given and (not _COUNTS.search(sentence) or "answer" in sentence[: found.start()]):
+            lead = sentence[max(0, found.start() - _ASKING_REACH) : found.start()]
+            wants = list(_WANTS.finditer(lead if len(lead) > 10 else sentence))  # "In base 5, what is ..."
+            if wants and not _GIVEN.search(lead, wants[-1].end()) and (not counts or "answer" in lead):
                 asked.append(_number(found))
     return asked[-1] if asked and 2 <= asked[-1] <= 36 and asked[-1] != 10 else None
 

@@ -271,7 +271,7 @@ def is_near(exact: Node, decimal: Node) -> bool:
         place = fmpq(1)
         for _ in range(20):
             place = place if (rounded / place).q == 1 else place / 10
-        return bool(abs(value - arb(rounded)) < arb(place))
+        return bool(abs(value - arb(rounded)) < arb(place) + abs(value) / 1000)  # 36π is 113.04 if π is 3.14
 
 
 def value_key(value: Value, policy: Policy) -> str:

@@ -34,7 +34,7 @@ class Reading:
         unfinished_answer: the last answer marked in reasoning that never ends, if the sample has no other. It is also
             `answer` under `Policy(unfinished_reasoning="read")`.
         has_reasoning: the solution follows reasoning that was closed.
-        doubt: set if only the other samples can tell whether this one was cut off; see `settle`.
+        doubt: set if the other samples can change this reading; see `settle`.
     """
 
     answer: str | None
@@ -143,9 +143,7 @@ class _Sample:
 
     def read(self, *, is_cut_off: bool | None, last_number: bool) -> Reading:
         """The reading of the solution; `is_cut_off` is None if only the text can tell."""
-        if is_cut_off:
-            return self._cut_off()
-        if is_cut_off is None and len(self.solution) > _LONG and self._breaks_off_without_answer():
+        if is_cut_off or (is_cut_off is None and len(self.solution) > _LONG and self._breaks_off_without_answer()):
             return self._in_doubt(self._cut_off(), "broken")
         statement, solution, is_closed = find_answer(self.solution)
         is_marked = statement is not None and statement.certain

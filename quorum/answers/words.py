@@ -40,6 +40,7 @@ _ARITHMETIC = frozenset("+ - * / ^ _ ! pm mp".split())
 _OPENERS, _CLOSERS = frozenset(("(", "[", "{", "lfloor", "lceil")), frozenset((")", "]", "}", "rfloor", "rceil"))
 _OPERANDS = frozenset(("num", "sym", "fn", "cmd"))
 FIGURES = frozenset(("overline", "bar", "angle", "triangle", "widetilde", "tilde", "overarc"))  # take a name
+_MAX_UNIT_TOKENS = 24
 _NOTHING = Token("eof", "")
 
 
@@ -81,7 +82,9 @@ def _depth(tokens: list[Token]) -> int:
 def _with_unit(part: list[Token], *, is_nested: bool) -> list[Token]:
     """Join the symbols of a unit that ends a value without variables."""
     start = next((i for i, t in enumerate(part) if t.kind in ("sym", "word") and t.value != "pi"), 0)
-    if start == 0 or not (part[start - 1].kind == "num" or part[start - 1].value in ("}", ")", "pi")):
+    if start == 0 or len(part) - start > _MAX_UNIT_TOKENS:
+        return part
+    if not (part[start - 1].kind == "num" or part[start - 1].value in ("}", ")", "pi")):
         return part
     end = len(part)
     while _depth(part[start:end]) < 0 and part[end - 1].value in _CLOSERS:
@@ -89,7 +92,7 @@ def _with_unit(part: list[Token], *, is_nested: bool) -> list[Token]:
     unit = " ".join(token.value for token in part[start:end])
     if any(token.kind == "fn" and token.value not in ("min", "sec") for token in part[start:end]):
         return part
-    if len(unit) > 80 or not _UNIT.fullmatch(unit) or (_QUOTIENT.match(unit) and not unit.startswith(_RATES)):
+    if not _UNIT.fullmatch(unit) or (_QUOTIENT.match(unit) and not unit.startswith(_RATES)):
         return part
     first, value = part[start], part[:start]
     is_sure = first.value in _UNITS or unit.startswith(("m / s", "mu ")) or ("Omega" in unit and unit != "Omega")
@@ -166,7 +169,7 @@ def _is_short_product(part: list[Token], index: int) -> bool:
 
 
 def _is_squared(part: list[Token], index: int) -> bool:
-    return "".join(token.value for token in part[index + 2 :]).strip("{}") in ("2", "3")
+    return "".join(token.value for token in part[index + 2 : index + 6]).strip("{}") in ("2", "3")
 
 
 def _neighbors(part: list[Token], index: int) -> tuple[Token, Token]:

@@ -60,6 +60,7 @@ def test_a_text_that_never_closes_its_reasoning_is_all_reasoning_if_the_others_c
     finished = f"{WORK}</think>{BOXED}"
     unfinished = f"{WORK}So the answer is 9. But wait. {WORK * 10}Now we add 5 to the"
     assert answers([finished, finished, unfinished, BOXED]) == ["7", "7", None, "7"]
+    assert answers([finished, unfinished], finish_reasons=["stop", "length"]) == ["7", None]
 
 
 @pytest.mark.parametrize(
