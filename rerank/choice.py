@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from quorum.reranking.scoring import ScoredOnce
 from quorum.reranking.selector import CandidateSet, ConfidenceKind, Ranking, Selector, candidate_set, tie_order
+from quorum.reranking.selectors import SelectorOptions, make_selector
 from quorum.reranking.strategies import (
     DEFAULT_K,
     DEFAULT_TOP_N,
@@ -14,7 +15,6 @@ from quorum.reranking.strategies import (
     VOTE,
     Cluster,
     Selection,
-    choose,
     largest_clusters,
 )
 from quorum.reranking.strategy_selector import StrategySelector
@@ -160,8 +160,18 @@ def strategy_names(problems: "Sequence[GradedProblem]") -> list[str]:
 def select_all(
     problem: "GradedProblem", *, names: Sequence[str], k: int, top_n: int, seed: int
 ) -> dict[str, Selection | None]:
-    """The selection of each strategy from all samples of a problem."""
-    return {name: select_cluster(problem, name, k=k, top_n=top_n, seed=seed) for name in names}
+    """The selection of each strategy from all samples of a problem, as `quorum rerank` makes it."""
+    samples = graded_set(problem, seed=seed)
+    selectors = (make_selector(SelectorOptions(strategy=name, k=k, top_n=top_n), has_scores=True) for name in names)
+    return {name: _own(problem, choose_answer(one, samples)) for name, one in zip(names, selectors, strict=True)}
+
+
+def _own(problem: "GradedProblem", choice: Choice) -> Selection | None:
+    """The selection with the problem's own cluster, which has no confidence."""
+    if choice.selection is None:
+        return None
+    first = choice.selection.cluster.first_sample
+    return replace(choice.selection, cluster=next(c for c in problem.clusters if c.first_sample == first))
 
 
 def select_cluster(
@@ -173,11 +183,7 @@ def select_cluster(
     seed: int,
 ) -> Selection | None:
     """The selection of one strategy from all samples of a problem, with ties broken by its question and the seed."""
-    first_sample, order = (
-        problem.candidates[0].sample,
-        tie_order(seed, problem.problem.text, fallback=problem.problem.id),
-    )
-    return choose(strategy, problem.clusters, first_sample=first_sample, order=order, k=k, top_n=top_n)
+    return select_all(problem, names=[strategy], k=k, top_n=top_n, seed=seed)[strategy]
 
 
 def is_correct(problem: "GradedProblem", cluster: Cluster) -> bool | None:

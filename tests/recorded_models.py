@@ -13,7 +13,7 @@ from quorum.loading import models
 from quorum.loading.serving import NamedModels
 from quorum.models import Completion, Request, SamplingParams
 from quorum.models.options import GeneratorOptions
-from quorum.reranking.selector import CandidateSet, Ranking, Selector, rank_by_confidence, register_selector
+from quorum.reranking.selector import CandidateSet, Needs, Ranking, Selector, rank_by_confidence, register_selector
 from quorum.server.engine import Models
 
 
@@ -77,6 +77,7 @@ class Shortest(Selector):
 
     name = "shortest"
     description = "the shortest solution"
+    needs = Needs(texts=True)
 
     def rank(self, samples: CandidateSet) -> Ranking:
         lengths = [min(len(c.generation) for c in cluster.candidates) for cluster in samples.clusters]
