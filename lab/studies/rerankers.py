@@ -65,8 +65,9 @@ def gains() -> Iterator[str]:
                 *map(points, means[-1][1:]),
                 points(knowing.gain.points) if data.levels[MODEL_LEVEL] else "",
             )
-        yield _row("mean", "", "", *map(points, np.mean(means, axis=0)), "")
-        yield _row("median", "", "", *map(points, np.median(means, axis=0)), "") + "\n"
+        if len(means) > 1:
+            yield _row("mean", "", "", *map(points, np.mean(means, axis=0)), "")
+        yield ""
 
 
 def calibration() -> Iterator[str]:
@@ -76,6 +77,8 @@ def calibration() -> Iterator[str]:
     for name in CALIBRATED:
         data = dataset(name)
         subsets, is_known_P = data.subsets, data.half_P == SAVED_HALF
+        if not is_known_P.any():  # the problems have no text
+            is_known_P[::2] = True
         reranker = train(without([data.problems[p] for p in np.flatnonzero(is_known_P)], "model"))
         confidence_Q, right_Q = _applied(reranker, data)
         risk_Q = np.array(
