@@ -11,6 +11,7 @@ from quorum.reranking.formatting import percent as percent
 from quorum.reranking.formatting import points as points
 from quorum.reranking.markup import inline_html as inline_html
 from quorum.reranking.markup import to_html as to_html
+from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import STRATEGIES
 
 RERANKER = "reranker"
@@ -25,11 +26,13 @@ BASELINES = {
 
 def metric_names() -> list[str]:
     """All strategies and baselines."""
-    return [*STRATEGIES, *BASELINES]
+    return [*STRATEGIES, *SELECTORS, *BASELINES]
 
 
 def stem(name: str, k: int | None = None) -> str:
     """`W.RR.Maj8` for ("w.rr.majk", 8); `W.RR.MajK` and `Maj1.TopN` without a number."""
+    if name in SELECTORS:
+        return name
     if (name, k) == ("majk", 1):
         return "MajK=1"  # `Maj1` is the vote
     return _filled(BASELINES[name][0] if name in BASELINES else STRATEGIES[name].title, name, k)
@@ -91,12 +94,16 @@ def meaning(name: str, n: int, k: int | None = None) -> str:
     """The metric in a few words."""
     if (name, n) == ("pass", 1):
         return "one sample"
+    if name in SELECTORS:
+        return SELECTORS[name].description
     description = BASELINES[name][1] if name in BASELINES else STRATEGIES[name].description
     return _filled(description, name, k)
 
 
 def colour(name: str) -> str:
     """The colour of a metric in figures; "currentColor" is the colour of the text."""
+    if name in SELECTORS:
+        return "#332288"
     return BASELINES[name][2] if name in BASELINES else STRATEGIES[name].colour
 
 

@@ -24,6 +24,7 @@ from quorum.reranking.formatting import counted
 from quorum.reranking.grading import Graded
 from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.markup import to_html
+from quorum.reranking.measuring import selectors_need_texts
 from quorum.reranking.naming import metric_names, title
 from quorum.reranking.report.comparison import (
     VERDICTS,
@@ -165,7 +166,12 @@ def report(
     """
     check_options(report, options)
     samples = grade_samples(
-        data, page_bytes=round(page_mb * MIB), excerpts=True, checksums=checksums, progress=progress, **options
+        data,
+        page_bytes=sys.maxsize if selectors_need_texts() else round(page_mb * MIB),
+        excerpts=True,
+        checksums=checksums,
+        progress=progress,
+        **options,
     )
     graded, num_excluded = _with_enough_samples(samples.graded, min_samples)
     if progress:

@@ -33,6 +33,7 @@ from quorum.reranking.estimators.monte_carlo import mean_outcomes
 from quorum.reranking.estimators.subsets import Measure
 from quorum.reranking.grading import GradedProblem, has_scores
 from quorum.reranking.naming import RERANKER, is_oracle
+from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS, STRATEGIES, VOTE
 from quorum.samples.parse import shown
 from quorum.types import FloatArray
@@ -95,7 +96,7 @@ def estimate(
 
     Returns:
         "first" once. Then for each n: pass, maj1 and majk, and if any candidate has a score, the strategies that need
-        scores; each for all values of its parameter. A problem without scores counts as wrong there.
+        scores; each for all values of its parameter. In a problem without scores, the majority vote chooses.
 
     Raises:
         InputError: a number of samples above that of some problem, a parameter below 1, no problems, a problem without
@@ -105,7 +106,8 @@ def estimate(
     sizes = sample_size_grid(problems) if sample_sizes is None else list(sample_sizes)
     measures = _measures(ks, top_ns, are_scored=has_scores(problems))
     first = np.array([float(ballot.is_right[0]) for ballot in ballots])
-    return [Estimate("first", 1, None, first, "exact", 0.0), *_estimates(ballots, sizes, measures, seed=seed)]
+    found = _or_vote(_estimates(ballots, sizes, measures, seed=seed), problems, seed=seed)
+    return [Estimate("first", 1, None, first, "exact", 0.0), *found]
 
 
 def estimate_parameters(
@@ -129,7 +131,7 @@ def estimate_parameters(
     ballots = build_ballots(problems)
     size = min(ballot.num_samples for ballot in ballots) if n is None else n
     measures = [m for m in _measures(ks, top_ns, are_scored=has_scores(problems)) if m.k is not None]
-    return _estimates(ballots, [size], measures, seed=seed)
+    return _or_vote(_estimates(ballots, [size], measures, seed=seed), problems, seed=seed)
 
 
 def with_greedy(estimates: Sequence[Estimate], greedy: Sequence[bool | None]) -> list[Estimate]:
@@ -174,6 +176,18 @@ def _measures(ks: Sequence[int], top_ns: Sequence[int], *, are_scored: bool) -> 
     votes = [Measure(s.name, k) for s in strategies if not s.needs_scores for k in values[s.parameter]]
     scored = [Measure(s.name, k) for s in strategies if s.needs_scores for k in values[s.parameter]]
     return [Measure("pass", None), *votes, *(Measure("majk", k) for k in ks), *(scored if are_scored else ())]
+
+
+def _or_vote(estimates: list[Estimate], problems: Sequence[GradedProblem], *, seed: int) -> list[Estimate]:
+    """Let the majority vote choose in problems that have no scores, as `choose_answer` does."""
+    unscored = [i for i, problem in enumerate(problems) if problem.clusters and not problem.has_scores]
+    scored = [e for e in estimates if e.name in STRATEGIES and STRATEGIES[e.name].needs_scores]
+    if unscored and scored:
+        ballots, sizes = build_ballots([problems[i] for i in unscored]), sorted({e.n for e in scored})
+        votes = {e.n: e.values for e in _estimates(ballots, sizes, [Measure(VOTE, None)], seed=seed)}
+        for found in scored:
+            found.values[unscored] = votes[found.n]
+    return estimates
 
 
 def _estimates(
@@ -376,7 +390,7 @@ def max_clusters(problems: Sequence[GradedProblem]) -> int:
 def compare_strategies(estimates: Sequence[Estimate], *, seed: int) -> list[PairedComparison]:
     """Compare the majority vote with Pass@1 and with the first sample, and all other ways to choose with the vote."""
     vote, first, one = (next(e for e in estimates if e.name == name) for name in (VOTE, "first", "pass"))
-    others = [e for e in estimates if e.name in (*STRATEGIES, RERANKER) and e not in (vote, first)]
+    others = [e for e in estimates if e.name in (*STRATEGIES, *SELECTORS, RERANKER) and e not in (vote, first)]
     others.sort(key=lambda e: e.k is not None)
     pairs = [(vote, one), (vote, first), *((a, vote) for a in others)]
     num_main = sum(a.k is None for a, _ in pairs)

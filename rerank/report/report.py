@@ -25,6 +25,7 @@ from quorum.reranking.estimators.estimates import (
 )
 from quorum.reranking.grading import Graded, GradedProblem
 from quorum.reranking.learned.gain import Gain
+from quorum.reranking.measuring import selector_estimates
 from quorum.reranking.naming import title
 from quorum.reranking.planning.savings import MIN_SAMPLES, RaceSavings, savings
 from quorum.reranking.report.caveats import caveats
@@ -199,7 +200,8 @@ def estimate_all(
     If every problem has a greedy sample, Pass@1 is the accuracy of these, and "mean" the average over the others.
     """
     sizes = sample_size_grid(graded.problems)
-    return with_greedy(estimate(graded.problems, sample_sizes=sizes, ks=ks, top_ns=top_ns, seed=seed), graded.greedy)
+    found = estimate(graded.problems, sample_sizes=sizes, ks=ks, top_ns=top_ns, seed=seed)
+    return [*with_greedy(found, graded.greedy), *selector_estimates(graded.problems, seed=seed)]
 
 
 def _num_samples(problems: Sequence[GradedProblem]) -> dict[str, float]:

@@ -93,9 +93,9 @@ class TestWithoutScores:
     def test_strategies_that_need_scores_are_left_out(self) -> None:
         assert {e.name for e in estimate([problem("aab")])} == {"first", "pass", "maj1", "majk"}
 
-    def test_a_problem_without_scores_counts_as_wrong(self) -> None:
+    def test_the_vote_chooses_in_a_problem_without_scores(self) -> None:
         estimates = estimate([problem("aa", [0.5, 0.5]), problem("aa", name="q")])
-        assert find(estimates, "w.rr", 2).values.tolist() == [1.0, 0.0]
+        assert find(estimates, "w.rr", 2).values.tolist() == [1.0, 1.0]
         assert find(estimates, "maj1", 2).values.tolist() == [1.0, 1.0]
 
     def test_nan_counts_as_missing(self) -> None:
