@@ -16,6 +16,7 @@ from quorum.reranking.formatting import counted
 from quorum.reranking.grading import Graded, grade_rows
 from quorum.reranking.judge import Judge, default_cache
 from quorum.reranking.misfits import Misfits
+from quorum.reranking.report.file_names import PER_PROBLEM, REPORT
 from quorum.reranking.stored_choice import has_choice
 from quorum.samples import ReadCounts, ReadOptions, Row, read_records, read_rows
 from quorum.samples.detection import REMEDY
@@ -252,8 +253,6 @@ def sample_files(paths: Sequence[Path]) -> list[Path]:
     Raises:
         InputError: a path does not exist, or a folder holds nothing but a report.
     """
-    from quorum.reranking.report.folder import PER_PROBLEM, REPORT  # slow to import
-
     named = set(paths)
     files = [file for file in data_files(list(paths)) if file in named or file.name not in (PER_PROBLEM, REPORT)]
     if not files:

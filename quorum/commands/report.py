@@ -45,7 +45,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> int:
     from quorum.api.reports import report
-    from quorum.reranking.report.folder import NAMES, to_json
+    from quorum.reranking.report.file_names import NAMES
+    from quorum.reranking.report.folder import to_json
 
     if args.output is not None:
         check_folder(args.output)

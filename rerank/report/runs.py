@@ -17,7 +17,7 @@ from quorum.reranking.estimators.estimates import estimate, with_greedy
 from quorum.reranking.grading import Graded, GradedProblem
 from quorum.reranking.naming import RERANKER, metric_names, title
 from quorum.reranking.report.caveats import caveats
-from quorum.reranking.report.folder import PER_PROBLEM, REPORT
+from quorum.reranking.report.file_names import PER_PROBLEM, REPORT
 from quorum.reranking.report.reranker import measure_reranker
 from quorum.reranking.strategies import STRATEGIES
 from quorum.samples.parse import first_fault, shown
