@@ -7,6 +7,7 @@ entry in EVALUATORS, a new entry point one in CHOOSING or SCORING; a test fails 
 import contextlib
 import io
 import json
+import zlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from itertools import product
@@ -273,6 +274,31 @@ def test_a_score_can_go_into_a_named_column(cells: Callable[[str], Cell]) -> Non
     command("score", cell.file(cell.rows), "--evaluator", cell.evaluator, "--column", "own_score", "-o", str(output))
     expected = [{**row, "own_score": found["reward_model_score"]} for row, found in zip(cell.rows, usual, strict=True)]
     assert [json.loads(line) for line in output.read_text().splitlines()] == expected
+
+
+@pytest.mark.parametrize("n", SIZES)
+def test_report_and_plan_measure_what_rerank_does(cells: Callable[[str], Cell], n: int, tmp_path: Path) -> None:
+    """Every third problem has no scores. Where no tie is broken at random, the estimates are `rerank`'s outcomes."""
+    rows = [
+        {**row, "reward_model_score": None if i % 3 == 0 else zlib.crc32(f"{i} {row['sample']}".encode()) / 2**32}
+        for i, question in enumerate(list(demo_problems())[:6])
+        for row in rows_of(question, n)
+    ]
+    file = cells("none").file(rows)
+    quorum.report(file, page_mb=0).save(tmp_path / "report")
+    reported = {p["id"]: p for p in map(json.loads, (tmp_path / "report/per_problem.jsonl").read_text().splitlines())}
+    plans = quorum.plan(file, n=n, k=8, stop=(), reranker=False).plans
+    for name in (*STRATEGIES, *SELECTORS):
+        values = []
+        for chosen in command("rerank", file, "--strategy", name, "--workers", "1"):
+            problem = reported[chosen["id"]]
+            values += [found["value"] for found in problem["values"] if found["name"] == name][-1:]
+            assert chosen["tied"] or values[-1] == pytest.approx(float(chosen["correct"])), name
+            assert name in SELECTORS or problem["selections"][name]["sample"] == chosen["sample"]
+        assert len(values) == len(reported)
+        for plan in (plan for plan in plans if (plan.strategy, plan.stop) == (name, None)):
+            assert plan.accuracy == pytest.approx(sum(values) / len(values)), name
+    assert plans
 
 
 def test_every_route_is_in_the_table(cells: Callable[[str], Cell]) -> None:
