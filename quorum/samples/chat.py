@@ -99,6 +99,8 @@ def options_of(record: Mapping[str, Any]) -> tuple[object, list[str]] | None:
     column = column_named(COLUMNS, record)
     if column is not None and _listed(record[column]) is not None:
         return record[column], [column]
+    if "A" not in record:
+        return None
     letters = list(itertools.takewhile(lambda letter: record.get(letter) not in (None, ""), "ABCDEFGHIJ"))
     return ({letter: str(record[letter]) for letter in letters}, letters) if len(letters) > 2 else None
 

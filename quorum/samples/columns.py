@@ -65,8 +65,13 @@ INDEX = re.compile(r"|Unnamed: \d+|__index_level_\d+__")  # columns that pandas 
 
 def column_named(names: Iterable[str], columns: Iterable[str]) -> str | None:
     """The first column that has one of the names, whatever its capitals and spaces; None if there is none."""
-    known = {plain_name(column): column for column in reversed(list(columns))}
+    known = _by_plain_name(tuple(columns))
     return next((known[name] for name in names if name in known), None)
+
+
+@lru_cache(maxsize=64)
+def _by_plain_name(columns: tuple[str, ...]) -> dict[str, str]:
+    return {plain_name(column): column for column in reversed(columns)}
 
 
 @lru_cache(maxsize=4096)

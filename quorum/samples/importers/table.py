@@ -150,9 +150,9 @@ class Layout:
             problem_id = self._problem_id(samples, origin, f"-{number}" if number else "")
             first = None
             if len(samples) > 1:
-                content = [*record.values(), *(value for found in samples for _, value in found)]
-                content = [value for value in content if isinstance(value, str | int | float)]
-                first = origin.first_sample(problem_id, len(samples), hash(tuple(content)))
+                facts = (value for value in record.values() if isinstance(value, str | int | float))
+                content = (*facts, *((found.generation, found.predicted_answer, found.model) for found in samples))
+                first = origin.first_sample(problem_id, len(samples), hash(content))
             for index, found in enumerate(samples):
                 own = found.sample if found.sample is not None or first is None else first + index
                 yield _row(found, problem_id, origin.next_sample(problem_id) if own is None else own, origin)
