@@ -39,7 +39,6 @@ def add_layers(model: Any, num_layers: int, *, labels: tuple[int, int], seed: in
     layers, config = getattr(model.base_model, "layers", None), model.config
     if layers is None or not hasattr(layers[-1], "self_attn") or not hasattr(config, "num_hidden_layers"):
         raise InputError(f"added_layers: {config.model_type} models are not supported. Use --set added_layers=0.")
-    model.requires_grad_(False)
     old, weight = list(layers), model.get_output_embeddings().weight
     _extend(config, num_layers)
     torch.manual_seed(seed)
@@ -52,7 +51,15 @@ def add_layers(model: Any, num_layers: int, *, labels: tuple[int, int], seed: in
         if num_layers > 1:
             _attend_to_worst(new[-1], direction_H)
     layers.extend(layer.to(weight.device, weight.dtype) for layer in new)
-    old[-1].register_forward_hook(lambda _layer, _inputs, output: output.detach())
+    freeze_below(model, num_layers)
+
+
+def freeze_below(model: Any, num_layers: int) -> None:
+    """Train only the last layers, and end the backward pass there."""
+    layers = model.base_model.layers
+    model.requires_grad_(False)
+    layers[-num_layers:].requires_grad_(True)
+    layers[-num_layers - 1].register_forward_hook(lambda _layer, _inputs, output: output.detach())
 
 
 def _extend(config: Any, num_layers: int) -> None:
@@ -88,7 +95,7 @@ def _add_biases(layers: Iterable[nn.Module], *, like: nn.Module) -> None:
     for layer in layers:
         for name, part in layer.named_modules():
             if name in with_bias and isinstance(part, nn.Linear) and getattr(part, "bias", None) is None:
-                part.bias = nn.Parameter(part.weight.new_zeros(part.out_features), requires_grad=False)
+                part.bias = nn.Parameter(part.weight.new_zeros(part.out_features))
 
 
 @torch.no_grad()

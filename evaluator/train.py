@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
-from quorum.evaluator.added_layers import add_layers
+from quorum.evaluator.added_layers import add_layers, freeze_below
 from quorum.evaluator.data import CandidateGroup
 from quorum.evaluator.items import PAIRING_RULE
 from quorum.evaluator.phases import Phase, Planner
@@ -19,7 +19,7 @@ from quorum.evaluator.training_data import EvaluatorData, load_training_data, su
 from quorum.evaluator.verdict import VerdictTokens, audit_labels
 from quorum.metrics import ProblemScores, auroc_of
 from quorum.models.loading import load_tokenizer
-from quorum.models.model_folder import ModelCard
+from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.token_trees import NO_MERGING
 from quorum.samples import write_rows
 from quorum.samples.chat import bare_solution
@@ -100,7 +100,9 @@ def _prepare(recipe: EvaluatorRecipe, folder: RunFolder, process: Process) -> Ev
     verdict = VerdictTokens(tokenizer, audit_labels(tokenizer))
     data = load_training_data(recipe)
     base = starting_model(recipe, tokenizer, process)
-    if recipe.added_layers:
+    if recipe.added_layers and recipe.added_layers == _added_before(recipe.model.from_):
+        freeze_below(base, recipe.added_layers)
+    elif recipe.added_layers:
         add_layers(base, recipe.added_layers, labels=verdict.audit.first_tokens, seed=recipe.seed)
     session = start_session(recipe, folder, process, tokenizer=tokenizer, base=base)
     process.say(f"{session.num_parameters:,} parameters; scores {verdict.audit.to_json()['reads']}")
@@ -110,6 +112,12 @@ def _prepare(recipe: EvaluatorRecipe, folder: RunFolder, process: Process) -> Ev
     warmup = None if recipe.warmup is None else planner.warmup(data.solutions)
     process.say("\n".join(phase.summary for phase in (warmup, main) if phase is not None))
     return EvaluatorRun(recipe, session, verdict, data, planner, warmup, main)
+
+
+def _added_before(model: str) -> int:
+    """The number of layers that an earlier run added to a model. They learn on, instead of getting more on top."""
+    card = read_card(Path(model_source(model)))
+    return 0 if card is None else int((card.recipe or {}).get("added_layers", 0))
 
 
 def _train(run: EvaluatorRun) -> None:

@@ -1,19 +1,21 @@
-"""Write the phrases of the problems that the embedded models learned, so that they decline other questions.
+"""Write the phrases and number sizes that the embedded models learned, so that they decline other questions.
 
 python -m quorum.lab.arith.phrases PROBLEMS... -o MODEL_FOLDER
 """
 
 import argparse
-from collections import Counter
+from collections import Counter, defaultdict
 from pathlib import Path
 
-from quorum.embedded.familiar import PHRASES, Phrase, phrases, write_phrases
+from quorum.embedded.familiar import LIMITS, PHRASES, Phrase, numbers_in, phrases, write_phrases
 from quorum.problems import read_problems
 
 # Names and things are in fewer of the questions than this share; the words of a pattern are in more.
 RARE = 0.0025
 RARE_IN_STORIES = 0.01  # which have several names and things
 STORY = 30  # words
+MIN_NUMBERS = 10  # the largest of fewer says little
+MAX_QUESTIONS = 15_000  # of a source; more hardly raise the largest numbers
 
 
 def known_phrases(sources: list[list[str]]) -> set[Phrase]:
@@ -21,6 +23,15 @@ def known_phrases(sources: list[list[str]]) -> set[Phrase]:
     words = frozenset[str]().union(*map(_common_words, sources))
     counts = Counter(phrase for questions in sources for text in questions for phrase in set(phrases(text, words)))
     return {phrase for phrase, count in counts.items() if count > 1}
+
+
+def number_limits(sources: list[list[str]], known: frozenset[Phrase]) -> list[Phrase]:
+    """The common phrases with a number, each followed by the largest number in it."""
+    seen = defaultdict[Phrase, list[float]](list)
+    for question in (question for questions in sources for question in questions[:MAX_QUESTIONS]):
+        for phrase, number in numbers_in(question, known):
+            seen[phrase].append(number)
+    return [(*phrase, f"{max(numbers):g}") for phrase, numbers in seen.items() if len(numbers) >= MIN_NUMBERS]
 
 
 def _common_words(questions: list[str]) -> set[str]:
@@ -37,8 +48,10 @@ def main() -> None:
     parser.add_argument("problems", nargs="+", type=Path)
     parser.add_argument("-o", "--output", type=Path, required=True, help="the generator's folder")
     args = parser.parse_args()
-    known = known_phrases([[problem.problem for problem in read_problems([path])] for path in args.problems])
+    sources = [[problem.problem for problem in read_problems([path])] for path in args.problems]
+    known = frozenset(known_phrases(sources))
     write_phrases(args.output / PHRASES, known)
+    write_phrases(args.output / LIMITS, number_limits(sources, known))
     print(f"{len(known):,} phrases")
 
 

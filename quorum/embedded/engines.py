@@ -3,8 +3,8 @@
 Shapes: S samples, R distinct texts among them, T tokens, V vocabulary.
 """
 
-import math
 from collections.abc import Callable, Iterator, Sequence
+from copy import copy
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Self
@@ -12,22 +12,25 @@ from typing import Self
 import numpy as np
 from numpy.typing import NDArray
 
-from quorum.embedded.familiar import PHRASES, Phrase, is_familiar, most_familiar, read_phrases
+from quorum.embedded import familiar
+from quorum.embedded.familiar import LIMITS, PHRASES, Phrase, most_familiar, read_limits, read_phrases
 from quorum.embedded.model import END, Floats, Ints, Llama, Tokenizer
 from quorum.evaluator.calibration import calibration_of
+from quorum.evaluator.verdict import score_of
 from quorum.models.model_folder import read_card
-from quorum.models.prompts import VerdictPrompt, solution_prompt
+from quorum.models.prompts import LABELS, VerdictPrompt, shared_length, solution_prompt
 from quorum.models.protocols import Completion, Request, SamplingParams
 from quorum.models.slots import SampleQueue
 from quorum.samples.chat import bare_solution
 
-NAME = "embedded"
+NAME, EVERYDAY = "embedded", "everyday-"
 SAMPLES_AT_A_TIME = 128
+TRIAL = SamplingParams(temperature=0, max_tokens=200)
 
 
 def _folders(models: Path, kind: str) -> list[Path]:
     """The models of a kind: for stories, and for everyday questions."""
-    return [folder for folder in (models / kind, models / f"everyday-{kind}") if folder.is_dir()]
+    return [folder for folder in (models / kind, models / f"{EVERYDAY}{kind}") if folder.is_dir()]
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,12 +53,29 @@ class EmbeddedGenerator:
         self.model = Llama.load(folder)
         self._tokenizer = Tokenizer.load(folder)
         self.phrases = read_phrases(folder / PHRASES)
+        self._limits = read_limits(folder / LIMITS)
+        self._is_everyday = folder.name.startswith(EVERYDAY)
 
     def declines(self, question: str) -> str | None:
-        """Why the model cannot solve a question; None if it learned similar ones."""
-        if is_familiar(question, self.phrases):
-            return None
-        return "this question is unlike those that the embedded model learned"
+        """Why the model cannot solve a question; None if it learned similar ones.
+
+        The model has gaps among small numbers too, and the evaluator shares them. So it tries an everyday question
+        once. Stories are not tried: there, other samples often avoid the mistake.
+        """
+        if not familiar.is_familiar(question, self.phrases):
+            return "this question is unlike those that the embedded model learned"
+        if (number := familiar.too_large(question, self.phrases, self._limits)) is not None:
+            return f"the embedded model did not learn such questions with numbers as large as {number:,.15g}"
+        if self._is_everyday and (mistake := familiar.miscalculation(self._trial(question))):
+            return f"the embedded model did not learn this calculation: it writes {mistake}"
+        return None
+
+    def _trial(self, question: str) -> str:
+        """The greedy solution. The hooks are left out: they belong to samples that another thread may be drawing."""
+        alone = copy(self)
+        alone.model = replace(self.model, _hooks=[])
+        (completion,) = alone.sample([Request(solution_prompt(question), (0,))], TRIAL)
+        return completion.text
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         """One completion per seed, as they finish. A prompt that is empty or too long gives finish_reason "error"."""
@@ -196,7 +216,7 @@ def draw(logits_RV: Floats, params: SamplingParams, rows_S: Ints, uniforms_S: ND
 
 
 class EmbeddedEvaluator:
-    """Scores solutions by their likelihood under a model that learned correct solutions only.
+    """Scores solutions by the probabilities of "correct" and "incorrect" after the verdict prompt.
 
     Args:
         folder: the model folder.
@@ -212,25 +232,24 @@ class EmbeddedEvaluator:
         self.model = Llama.load(folder)
         self.num_tokens = 0
         self._tokenizer = Tokenizer.load(folder)
+        self._labels = [token for label in LABELS for token in self._tokenizer.encode(label)]
         self._prompt = prompt
         self._calibrate = calibrate
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         """P(correct) of each solution; None if it is too long for the model."""
         solutions = list(map(bare_solution, solutions))
-        head = self._tokenizer.encode(self._prompt.head(problem))
-        texts = {text: [*self._tokenizer.encode(f" {text}"), END] for text in solutions}
-        fitting = {text: tokens for text, tokens in texts.items() if len(head) + len(tokens) <= self.model.max_tokens}
-        if not fitting:
-            return [None] * len(solutions)
-        cache = self.model.new_cache(1, len(head) + max(map(len, fitting.values())))
-        last_V = self.model.read(head, cache)[0, -1]
-        self.num_tokens += len(head) + sum(len(tokens) - 1 for tokens in fitting.values())
-        scores = {}
-        for text, tokens in fitting.items():
-            logits_TV = self.model.read(tokens, cache, start=len(head))[0, :-1]
-            raw = math.exp(log_likelihood(np.vstack([last_V, logits_TV]), tokens))
+        prompts = {text: self._tokenizer.encode(self._prompt.text(problem, text)) for text in set(solutions)}
+        fitting = sorted((tokens, text) for text, tokens in prompts.items() if len(tokens) <= self.model.max_tokens)
+        cache = self.model.new_cache(1, max((len(tokens) for tokens, _ in fitting), default=0))
+        scores, before = {}, list[int]()
+        for tokens, text in fitting:  # in this order, the cache holds the longest beginning that was read already
+            start = min(shared_length(before, tokens), len(tokens) - 1)
+            logits_V = self.model.read(tokens[start:], cache, start=start)[0, -1]
+            raw = score_of(*logits_V[self._labels].tolist())
             scores[text] = raw if self._calibrate is None else self._calibrate(raw)
+            self.num_tokens += len(tokens) - start
+            before = tokens
         return [scores.get(text) for text in solutions]
 
 
@@ -264,10 +283,3 @@ class EmbeddedEvaluators:
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         return self._evaluators[most_familiar(problem, self._phrases)].score(problem, solutions)
-
-
-def log_likelihood(logits_TV: Floats, tokens: Sequence[int]) -> float:
-    """The summed log-probability of tokens, given the logits before each."""
-    exact_TV = logits_TV.astype(np.float64)
-    exact_TV -= exact_TV.max(axis=-1, keepdims=True)
-    return float((exact_TV[np.arange(len(tokens)), tokens] - np.log(np.exp(exact_TV).sum(axis=-1))).sum())

@@ -2,19 +2,23 @@
 
 The models answer every question, also those that they have never seen the like of. Their own probabilities do not tell
 the two apart, but the phrases of a question do: groups of three words, with names, things and numbers left open. A
-short question must be known as a whole, because `10 - 3 * 2` has the phrases of `10 - 3` and `3 * 2`.
+short question must be known as a whole, because `10 - 3 * 2` has the phrases of `10 - 3` and `3 * 2`. And its numbers
+must not be much larger than any that the models saw in the same phrase.
 """
 
 import gzip
+import operator
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from fractions import Fraction
 from functools import cache
 from itertools import pairwise
 from pathlib import Path
 
-PHRASES = "phrases.txt.gz"  # in the folder of the generator
+PHRASES, LIMITS = "phrases.txt.gz", "limits.txt.gz"  # in the folder of the generator
 MAX_NEW_SHARE = 0.1  # of phrases that no question of the training data has
 SHORT = 11  # words, with the marks of start and end
+SLACK = 1.2  # a number may be this many times as large as the largest one in its phrase
 OPEN = "~"  # a word that is in no phrase: a name, or a thing that is counted
 _WORD = re.compile(r"\^\d+|\d+(?:,\d{3})*(?:\.\d+)?|[^\W\d_]+(?:['’][^\W\d_]+)?|[^\w\s]")
 _NUMBERS = frozenset(
@@ -23,6 +27,10 @@ zero two three four five six seven eight nine ten eleven twelve thirteen fourtee
 nineteen twenty thirty forty fifty sixty seventy eighty ninety hundred
 """.split()
 )
+_NUMBER = r"(-?\d{1,20}(?:\.\d{1,20})?)"
+_CALCULATION = re.compile(rf"{_NUMBER} ([-+*/]) {_NUMBER} = {_NUMBER}")
+_BY_ZERO = re.compile(r"(?:/|÷|\bby)\s*(?:0+|zero)(?!\w|[.,]\d)")
+_OPERATIONS = {"+": operator.add, "-": operator.sub, "*": operator.mul, "/": operator.truediv}
 Phrase = tuple[str, ...]
 
 
@@ -32,16 +40,36 @@ def phrases(question: str, words: frozenset[str] | None = None) -> list[Phrase]:
     Args:
         words: the words that count; others are OPEN. None keeps all words.
     """
-    shapes = ["^"]
-    for word in _words_of(question):
-        shape = _shape(word)
-        shapes.append(shape if words is None or shape in words else OPEN)
-    shapes = [a for a, b in pairwise([*shapes, ""]) if (a, b) != ("0", "0")]  # "one hundred ten"
-    if shapes[-1] not in ("?", "."):
-        shapes.append("?")
-    shapes.append("$$")
+    shapes = [shape for shape, _ in _shapes(question, words)]
     whole = [tuple(shapes)] if len(shapes) <= SHORT else []
     return [*zip(shapes, shapes[1:], shapes[2:], strict=False), *whole]
+
+
+def numbers_in(question: str, known: frozenset[Phrase]) -> Iterator[tuple[Phrase, float]]:
+    """Each number in digits, with the word before it and the two after it, and with all of the question if it is short.
+
+    In these phrases, the number itself is `#` and other numbers are `0`.
+    """
+    found = _shapes(question, _words(known))
+    words = ["0" if word[:1].isdigit() else shape for shape, word in found]
+    for place, (_, word) in enumerate(found):
+        if word[:1].isdigit():
+            marked, value = (*words[:place], "#", *words[place + 1 :]), float(word.replace(",", ""))
+            yield marked[place - 1 : place + 3], value
+            if len(marked) <= SHORT:
+                yield marked, value
+
+
+def _shapes(question: str, words: frozenset[str] | None) -> list[tuple[str, str]]:
+    """The shape of each word with the word itself, between the marks of start and end."""
+    found = [("^", "")]
+    for word in _words_of(question):
+        shape = _shape(word)
+        found.append((shape if words is None or shape in words else OPEN, word))
+    found = [a for a, b in pairwise([*found, ("", "")]) if (a[0], b[0]) != ("0", "0")]  # "one hundred ten"
+    if found[-1][0] not in ("?", "."):
+        found.append(("?", ""))
+    return [*found, ("$$", "")]
 
 
 def _words_of(question: str) -> list[str]:
@@ -62,8 +90,25 @@ def _shape(word: str) -> str:
 
 def is_familiar(question: str, known: frozenset[Phrase]) -> bool:
     """Whether a question has a number, and mostly phrases that are known."""
+    if _BY_ZERO.search(question):
+        return False
     words = _words_of(question)
     return any(word[0].isdigit() or word in _NUMBERS for word in words) and new_share(question, known) <= MAX_NEW_SHARE
+
+
+def too_large(question: str, known: frozenset[Phrase], limits: Mapping[Phrase, float]) -> float | None:
+    """The first number of a question that exceeds what the model learned in its phrase; None if there is none."""
+    largest = max(limits.values())
+    return next((n for phrase, n in numbers_in(question, known) if n > SLACK * limits.get(phrase, largest)), None)
+
+
+def miscalculation(solution: str) -> str | None:
+    """The first false calculation of a solution, such as `100 / 4 = 20`; None if there is none."""
+    for found in _CALCULATION.finditer(solution):
+        left, right, result = (Fraction(found[group]) for group in (1, 3, 4))
+        if (found[2], right) == ("/", 0) or _OPERATIONS[found[2]](left, right) != result:
+            return found[0]
+    return None
 
 
 def new_share(question: str, known: frozenset[Phrase]) -> float:
@@ -89,6 +134,11 @@ def read_phrases(path: Path) -> frozenset[Phrase]:
     """Read the phrases of a model folder."""
     lines = gzip.decompress(path.read_bytes()).decode().splitlines()
     return frozenset(tuple(line.split()) for line in lines)
+
+
+def read_limits(path: Path) -> dict[Phrase, float]:
+    """Read phrases that are each followed by the largest number that was seen in them."""
+    return {line[:-1]: float(line[-1]) for line in read_phrases(path)}
 
 
 def write_phrases(path: Path, known: Iterable[Phrase]) -> None:

@@ -77,7 +77,9 @@ class Layer:
 
     attention_norm_E: Floats
     query_key_value: Floats
+    query_key_value_bias: Floats
     attention_output: Floats
+    attention_bias_E: Floats
     mlp_norm_E: Floats
     gate_and_input: Floats
     mlp_output: Floats
@@ -105,6 +107,10 @@ class Llama:
         def joined(number: int, *names: str) -> Floats:
             return np.concatenate([weights[f"model.layers.{number}.{name}.weight"] for name in names])
 
+        def biases(number: int, *names: str) -> Floats:
+            zeros = np.zeros(config["hidden_size"], dtype=np.float32)
+            return np.concatenate([weights.get(f"model.layers.{number}.self_attn.{n}.bias", zeros) for n in names])
+
         half = config["head_dim"] // 2
         frequencies = config["rope_parameters"]["rope_theta"] ** (-np.arange(half) / half)
         angles = np.outer(np.arange(config["max_position_embeddings"]), frequencies)
@@ -113,7 +119,9 @@ class Llama:
                 Layer(
                     attention_norm_E=joined(i, "input_layernorm"),
                     query_key_value=joined(i, "self_attn.q_proj", "self_attn.k_proj", "self_attn.v_proj"),
+                    query_key_value_bias=biases(i, "q_proj", "k_proj", "v_proj"),
                     attention_output=joined(i, "self_attn.o_proj"),
+                    attention_bias_E=biases(i, "o_proj"),
                     mlp_norm_E=joined(i, "post_attention_layernorm"),
                     gate_and_input=joined(i, "mlp.gate_proj", "mlp.up_proj"),
                     mlp_output=joined(i, "mlp.down_proj"),
@@ -138,11 +146,11 @@ class Llama:
         return np.zeros((len(self.layers), 2, num_rows, self.num_heads, num_tokens, width), dtype=np.float32)
 
     def read(self, tokens: Sequence[int], cache: Floats, *, start: int = 0) -> Floats:
-        """Logits after each token of one text, [1, T, V]; its first `start` tokens are in the cache's first row."""
+        """Logits after one text, [1, 1, V]; its first `start` tokens are in the cache's first row."""
         return self.logits(np.array([tokens]), cache, np.array([start]))
 
     def logits(self, tokens_RT: Ints, cache: Floats, lengths_R: Ints) -> Floats:
-        """Logits after each new token, [R, T, V].
+        """Logits after the last new token, [R, 1, V].
 
         Args:
             tokens_RT: the new tokens of each row.
@@ -158,15 +166,16 @@ class Llama:
         hidden_NE = self.embedding_VE[tokens_RT.reshape(-1)]
         for layer, layer_cache in zip(self.layers, cache, strict=True):
             projected = self._normed(hidden_NE, layer.attention_norm_E) @ layer.query_key_value.T
+            projected += layer.query_key_value_bias
             projected = projected.reshape(*tokens_RT.shape, 3, self.num_heads, -1).transpose(2, 0, 1, 3, 4)
             mixed = attention(projected, layer_cache, positions_RT, rope, mask_RHTC)
-            hidden_NE = hidden_NE + mixed.reshape(hidden_NE.shape) @ layer.attention_output.T
+            hidden_NE = hidden_NE + mixed.reshape(hidden_NE.shape) @ layer.attention_output.T + layer.attention_bias_E
             gate_and_input = self._normed(hidden_NE, layer.mlp_norm_E) @ layer.gate_and_input.T
             gate, value = halves(gate_and_input)
             # the SiLU's sigmoid, written with tanh to avoid overflow
             hidden_NE = hidden_NE + (gate * 0.5 * (1 + np.tanh(gate * 0.5)) * value) @ layer.mlp_output.T
-        logits_NV = self._normed(hidden_NE, self.norm_E) @ self.embedding_VE.T
-        return logits_NV.reshape(*tokens_RT.shape, -1)
+        last_RE = hidden_NE.reshape(*tokens_RT.shape, -1)[:, -1]
+        return (self._normed(last_RE, self.norm_E) @ self.embedding_VE.T)[:, None]
 
     def _normed(self, hidden_NE: Floats, weight_E: Floats) -> Floats:
         squares = np.square(hidden_NE).sum(axis=-1, keepdims=True) / hidden_NE.shape[-1]

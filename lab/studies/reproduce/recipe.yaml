@@ -34,12 +34,14 @@ samples: {problems: evaluator, num_samples: 16, max_tokens: 200, seed: 1}
 validation_samples: {problems: validation, num_samples: 64, max_tokens: 200}
 evaluator:
   model: {from: generator, attention: eager}
+  added_layers: 2
+  warmup: {epochs: 3, lr: 0.01}
   data: {pairs: 10}
   loss: {cross_entropy: 1.0, weight_by_count: true}  # the other evaluator has the margin loss instead
   validation: {limit: 200, every: 250}
-  batch: {tokens: 8192}
+  batch: {tokens: 2048}
   length: {max_tokens: 768, skip_too_long: true}
-  optimizer: {lr: 5.0e-4, warmup_steps: 50, final_lr_share: 0.03, betas: [0.9, 0.98], weight_decay: 0.05}
+  optimizer: {algorithm: muon, lr: 1.0e-3, warmup_steps: 50, final_lr_share: 0.03, betas: [0.9, 0.98], weight_decay: 0.05}
   run: {epochs: 1, precision: bf16, checkpoint_every: 100, log_every: 25}
 reader:
   model: {from: both, attention: eager}

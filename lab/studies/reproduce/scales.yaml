@@ -10,8 +10,6 @@ small:
   generator.validation.every: 300
   generator.run.max_steps: 1500
   reader.run.max_steps: 800
-  evaluator.batch.tokens: 4096
-  evaluator.run.epochs: 2
   validation_samples.num_samples: 32
   test.num_samples: 32
 smoke:
@@ -42,6 +40,7 @@ smoke:
   validation_samples.max_tokens: 40
   validation_samples.temperature: 0.8
   evaluator.validation: null
+  evaluator.warmup.epochs: 1
   evaluator.batch.tokens: 4096
   evaluator.run.precision: fp32
   reader.batch.tokens: 2048
@@ -66,7 +65,6 @@ real:
   small: {from: HuggingFaceTB/SmolLM2-135M}
   few_shot: Qwen/Qwen2.5-0.5B
   evaluator.model.attention: null
-  evaluator.optimizer: *optimizer
   reader.model.attention: null
   reader.optimizer: *optimizer
   reader.run: *run

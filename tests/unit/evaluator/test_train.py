@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 import torch
-from transformers import AutoModelForCausalLM
+from transformers import AutoConfig, AutoModelForCausalLM
 
 from quorum.commands.trained_evaluator import conclusion
 from quorum.config import check_recipe
@@ -153,6 +153,8 @@ def test_added_layers_leave_the_model_as_it_is(make: Make, architecture: str, tm
     held_out = next(read_rows([tmp_path / "run" / "evaluations" / "held-out.jsonl"]))
     (score,) = Scorer.from_pretrained(str(model)).score(held_out.problem, [held_out.generation])
     assert score == pytest.approx(held_out.reward_model_score, abs=1e-4)
+    again = train(make(architecture, model={"from": str(model)}, added_layers=2, validation=None), tmp_path / "again")
+    assert AutoConfig.from_pretrained(again).num_hidden_layers == after.config.num_hidden_layers
 
 
 def test_the_warm_up_works_without_token_trees_and_single_token_labels(make: Make, tmp_path: Path) -> None:

@@ -5,8 +5,8 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from quorum.embedded.engines import EmbeddedEvaluator, EmbeddedGenerator, draw
-from quorum.evaluator.scoring import Scorer
+from quorum.embedded.engines import EmbeddedEvaluator, EmbeddedGenerator, EmbeddedGenerators, draw
+from quorum.evaluator.scoring import Scorer, VerdictModel
 from quorum.loading.models import EMBEDDED_MODELS
 from quorum.models import Request, SamplingParams
 from quorum.models.loading import load_model
@@ -74,11 +74,36 @@ def test_draws_only_likely_tokens() -> None:
     assert share_of_tokens(SamplingParams(temperature=0)) == [0, 1, 0, 0]
 
 
-def test_scores_like_transformers() -> None:
-    folder = EMBEDDED_MODELS / "evaluator"
-    solutions = ["7" * 768, "3 * 12 = 36\n36 - 5 = 31\n#### 31", "3 + 12 = 15\n#### 15", ""]
-    too_long, *expected = Scorer.from_pretrained(str(folder), device="cpu", calibrated=False).score(PROBLEM, solutions)
+@pytest.mark.parametrize("name", ["evaluator", "everyday-evaluator"])
+def test_scores_like_transformers(name: str) -> None:
+    folder = EMBEDDED_MODELS / name
+    right = "3 * 12 = 36\n36 - 5 = 31\n#### 31"
+    solutions = ["7" * 768, right, right.replace("31", "32"), "3 + 12 = 15\n#### 15", ""]
+    scorer = Scorer.from_pretrained(str(folder), device="cpu", calibrated=False)
+    assert isinstance(scorer.model, VerdictModel)
+    too_long, *expected = scorer.score(PROBLEM, solutions)
     prompt = VerdictPrompt.from_card(read_card(folder))
     first, *scores = EmbeddedEvaluator(folder, prompt=prompt).score(PROBLEM, solutions)
     assert first is too_long is None
     assert scores == pytest.approx(expected, rel=1e-3)
+
+
+@pytest.mark.parametrize(
+    ("question", "reason"),
+    [
+        ("Who wrote the first symphony with a choir?", "unlike those"),
+        ("What is 10 / 0?", "unlike those"),
+        ("What is 1234 + 5678?", "as large as 5,678"),
+        ("5000 - 1", "as large as 5,000"),
+        ("What is 15% of 8000?", "as large as 8,000"),
+        (PROBLEM.replace("12", "1,200"), "as large as 1,200"),
+        ("What is 100 / 4?", "it writes 100 / 4 = 20"),
+        ("What is 10 / 3?", "it writes 10 / 3 ="),
+        ("What is 2345 + 678?", None),
+        ("What is 15% of 80?", None),
+        (PROBLEM, None),
+    ],
+)
+def test_declines_what_it_did_not_learn(question: str, reason: str | None) -> None:
+    found = EmbeddedGenerators.load(EMBEDDED_MODELS).declines(question)
+    assert found is None if reason is None else reason in (found or "")
