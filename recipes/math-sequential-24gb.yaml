@@ -16,7 +16,7 @@ generator:
   run: {epochs: 2}
 samples: {problems: "math:train[1000:]", num_samples: 64, temperature: 0.6, top_p: 0.95, max_tokens: 1024}
 validation_samples: {problems: "math:train[:1000]", limit: 400, num_samples: 16, max_tokens: 1024}
-evaluator:
+evaluator:  # `warmup: {}` adds a warm-up on minimal pairs, which the paper does not have
   lora: {rank: 64, alpha: 128}
   data: {pairs: 10}
   loss: {margin: 1.0}  # or {cross_entropy: 1.0}

@@ -21,8 +21,8 @@ from quorum.samples.write import atomic_file, write_lines
 from quorum.training.dry_run import Estimate, MakeJob, changed, estimate
 from quorum.training.models import model_source
 
-NUM_STEPS = 12  # that the made-up samples fill
-MIN_PROBLEMS = 4
+NUM_STEPS = 4  # that the made-up samples fill
+MIN_PROBLEMS = 8
 WORDS = " and so on"
 
 

@@ -22,8 +22,7 @@ import torch
 from torch import Tensor
 
 from quorum.models.transformers_engine import round_up, split_padded
-from quorum.training.processes import Process
-from quorum.training.settings import BatchSection, RunSection
+from quorum.training.settings import RunSection
 
 ROWS = 4  # with rounded sizes, larger batches have a multiple of this many rows
 
@@ -246,25 +245,6 @@ def count_steps(run: RunSection, epoch_steps: EpochSteps) -> int:
     if run.epochs > whole:
         num_steps += (run.epochs - whole) * len(epoch_steps(whole))
     return max(1, round(num_steps))
-
-
-def batches_of_rank(
-    rows: Sequence[int], lengths: Sequence[int], size: BatchSection, process: Process
-) -> list[tuple[list[int], float]]:
-    """Split a step into batches and return those of this process, with their weights in the loss.
-
-    Every process gets the same number of batches, because all of them take part in each exchange of gradients. Where
-    the batches do not divide evenly, some processes get an extra batch with weight 0.
-
-    Args:
-        rows: the examples of the step, sorted by length.
-        lengths: number of tokens of each example.
-        size: tokens per step and per batch.
-    """
-    tokens = size.micro_tokens or -(-size.tokens // process.num_ranks)
-    batches = [(batch, 1.0) for batch in split_padded(rows, lengths, tokens=tokens)]
-    missing = -len(batches) % process.num_ranks
-    return [*batches, *[([rows[0]], 0.0)] * missing][process.rank :: process.num_ranks]
 
 
 def _windows(order: Sequence[int], lengths: Sequence[int], tokens: int) -> Iterator[list[int]]:

@@ -1,0 +1,126 @@
+"""Every shipped recipe passes a dry run on eight GPUs, and those of the papers run with a tiny model on two ranks.
+
+Generated word problems stand in for the problem sets, and the embedded generator for the models.
+"""
+
+import json
+import re
+import shutil
+from importlib import resources
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from quorum.cli import main
+from quorum.lab.arith import arith_problems
+from quorum.models.model_folder import read_card
+from tests.graded_samples import write_samples
+
+RECIPES = {
+    file.name.removesuffix(".yaml"): file.read_text()
+    for file in resources.files("quorum.recipes").iterdir()
+    if file.name.endswith(".yaml")
+}
+GENERATOR = Path(str(resources.files("quorum.embedded") / "generator"))
+SETS = {"math-train": 1200, "math500-test": 2, "gsm8k-train": 400, "gsm8k-test": 2}
+SETS |= {"gsm-python-train": 96, "gsm-python-validation": 2}
+
+
+def write_problems(path: Path, number: int) -> None:
+    held_out = re.search("test|numbers|validation|checkpoints", path.name)
+    split = "train" if held_out is None else held_out[0].replace("checkpoints", "validation")
+    rows = arith_problems(split, style="fine", limit=number if held_out is None else 2)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text("".join(row.to_json() + "\n" for row in rows))
+
+
+@pytest.fixture(scope="module")
+def cache(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("cache")
+    for name, number in SETS.items():
+        write_problems(folder / "quorum" / "problems" / f"{name}.jsonl", number)
+    shutil.copytree(GENERATOR, folder / "shallow", ignore=shutil.ignore_patterns("*.safetensors"))
+    config = json.loads((GENERATOR / "config.json").read_text())
+    changes = {"num_hidden_layers": 1, "max_position_embeddings": 4096}
+    (folder / "shallow" / "config.json").write_text(json.dumps(config | changes))
+    return folder
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(cache: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_CACHE_HOME", str(cache))
+    monkeypatch.chdir(tmp_path)
+
+
+def trainer_of(fields: dict[str, Any]) -> str:
+    marks = {"generator": "sequential", "method": "self-training", "objective": "self-sampling", "loss": "evaluator"}
+    return next((trainer for key, trainer in marks.items() if key in fields), "ssft")
+
+
+def command(name: str, model: Path, settings: dict[str, Any]) -> list[str]:
+    fields = yaml.safe_load(RECIPES[name])
+    trainer = trainer_of(fields)
+    if trainer == "self-training":
+        settings = {"model": str(model), **settings}
+    elif "from" in fields.get("generator", fields)["model"]:
+        settings = {"generator.model.from" if trainer == "sequential" else "model.from": str(model), **settings}
+    options = [part for key, value in settings.items() for part in ("--set", f"{key}={json.dumps(value)}")]
+    return ["train", trainer, "--config", name, *options]
+
+
+@pytest.mark.parametrize("name", sorted(RECIPES))
+def test_a_dry_run_on_eight_gpus(name: str, cache: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    fields = yaml.safe_load(RECIPES[name])
+    for number, file in enumerate(sorted(set(re.findall(r"[\w/-]+\.jsonl", json.dumps(fields))))):
+        if "sample" in file:
+            Path(file).parent.mkdir(exist_ok=True)
+            write_samples(Path(file), 24, start=1000 * (number + 1))
+        else:
+            write_problems(Path(file), 120)
+    settings: dict[str, Any] = {"chat": False} if fields.get("chat") else {}
+    if "target_modules" in (fields.get("lora") or {}):  # it names layers that the stand-in lacks
+        settings["lora"] = {}
+    if name == "gsm8k-sequential":  # its slices reach beyond the stand-in
+        settings["samples.problems"] = "gsm8k:train[200:]"
+    assert main([*command(name, cache / "shallow", settings), "--dry-run", "--gpus", "8", "--gpu-memory", "24"]) == 0
+    output = capsys.readouterr().out
+    shares, busy = (list(map(float, re.findall(rf"{row} +([\d.]+)", output))) for row in ("real tokens", "with work"))
+    assert len(shares) == (2 if "generator" in fields else 1)
+    assert min(shares) >= 90, output
+    assert not name.endswith("8x80gb") or min(busy) == 8, output
+
+
+def tiny(*trainings: str, **samples: dict[str, Any]) -> dict[str, Any]:
+    """Settings for one small step of each training, and for a few short samples."""
+    settings = {f"{section}.{key}": value for section, fields in samples.items() for key, value in fields.items()}
+    for section in trainings:
+        settings |= {f"{section}.run": {"max_steps": 1}, f"{section}.batch.tokens": 1024}
+    return settings
+
+
+FEW = {"limit": 2, "num_samples": 2, "max_tokens": 2}
+MIXED = {"limit": 6, "num_samples": 4, "max_tokens": 200, "temperature": 1.0}  # some are right and some wrong
+TINY = {
+    "math-sequential": tiny("generator", "evaluator", samples=MIXED, test=FEW, again={"max_steps": 1})
+    | {"generator.data.0.limit": 16, "generator.validation.limit": 2, "generator.validation.max_tokens": 2}
+    | {"validation_samples": None, "evaluator.validation": None},
+    "math-rest-em": tiny("training", sampling={"num_samples": 2, "max_tokens": 200}, test=FEW, validation=FEW)
+    | {"rounds": 1, "problems_per_round": 6, "sampling.examples": None}  # the embedded generator knows no examples
+    | {"training.validation.limit": 2, "training.validation.max_tokens": 2},
+    "gsm-self-sampling": tiny(sampling={"max_tokens": 2}, evaluation=FEW) | {"run.max_steps": 1, "batch.problems": 4},
+}
+
+
+@pytest.mark.parametrize("hardware", ["24gb", "8x80gb"])
+@pytest.mark.parametrize("paper", TINY)
+def test_a_paper_runs_on_two_ranks(paper: str, hardware: str, capsys: pytest.CaptureFixture[str]) -> None:
+    pytest.importorskip("deepspeed")
+    assert main([*command(f"{paper}-{hardware}", GENERATOR, TINY[paper]), "--gpus", "2", "-o", "run"]) == 0
+    card = read_card(Path(capsys.readouterr().out.strip()))
+    assert card is not None
+    assert card.kind == "generator"
+    checkpoints = list(Path("run").rglob("step-00000001/deepspeed"))
+    assert len(checkpoints) == (4 if paper == "math-sequential" else 1)
+    assert all(len(list(folder.glob("*optim_states.pt"))) == 2 for folder in checkpoints)
