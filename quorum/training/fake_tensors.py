@@ -70,6 +70,9 @@ def _meta(layout: Layout) -> Tensor:
 
 @lru_cache(maxsize=None, typed=True)  # 1 and 1.0 give results of different types
 def _result_layouts(func: Any, kwargs: Any, *args: Any) -> Any:
+    if func.overloadpacket.__name__ == "_grouped_mm" and args[0].dtype != torch.bfloat16:  # of experts
+        halves = (layout._replace(dtype=torch.bfloat16) for layout in args[:2])  # all that its meta kernel knows
+        return _result_layouts(func, kwargs, *halves, *args[2:])._replace(dtype=args[0].dtype)
     options = {name: "meta" if name == "device" else value for name, value in _mapped(_meta, kwargs)}
     return _frozen(func(*_mapped(_meta, args), **options))
 

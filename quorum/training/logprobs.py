@@ -62,7 +62,7 @@ def token_logprobs(
     if output_layer not in _transforms:  # in every process's first call, so that all make the same passes
         _transforms[output_layer] = _find_transform(model, output_layer, index_U.device)
     transform = _transforms[output_layer]
-    if transform is None or len(index_U) * getattr(output_layer, "out_features", 0) <= LOGITS_PER_CHUNK:
+    if transform is None or _needs_round_size(output_layer, index_U):
         return _read(logits_at(model, output_layer, index_U, **inputs), where_K, token_K)
     found: list[Tensor] = []
 
@@ -78,6 +78,12 @@ def token_logprobs(
     return found[0] + zeros.sum()  # DeepSpeed's backward pass starts from hooks on the model's own output
 
 
+def _needs_round_size(layer: Any, index_U: Tensor) -> bool:
+    """Whether to pad one chunk, as `logits_at` does: in bf16, a CPU compiles a kernel for every new size."""
+    is_bf16 = torch.is_autocast_enabled("cpu") or layer.weight.dtype == torch.bfloat16
+    return bool(index_U.is_cpu and is_bf16 and len(index_U) * layer.out_features <= LOGITS_PER_CHUNK)
+
+
 def _chunked(layer: Any, transform: LogitsTransform, hidden_UD: Tensor, where_K: Tensor, token_K: Tensor) -> Tensor:
     def of_chunk(hidden: Tensor, start: int) -> Tensor:
         logits = transform(functional.linear(hidden, layer.weight, layer.bias))
@@ -85,6 +91,8 @@ def _chunked(layer: Any, transform: LogitsTransform, hidden_UD: Tensor, where_K:
         return torch.where(rows_K == where_K - start, _read(logits, rows_K, token_K), 0.0)
 
     size = max(1, LOGITS_PER_CHUNK // layer.out_features)
+    if len(hidden_UD) <= size:
+        return of_chunk(hidden_UD, 0)
     chunks = [
         checkpoint(of_chunk, hidden, i * size, use_reentrant=False, preserve_rng_state=False)
         for i, hidden in enumerate(hidden_UD.split(size))

@@ -206,13 +206,13 @@ def _check_recipe(folder: RunFolder, recipe: BaseModel) -> None:
 
 
 def _without(settings: dict[str, Any], names: Sequence[str]) -> dict[str, Any]:
-    """The settings without some, and without those of ZeRO that do not change checkpoints: all but its stage."""
+    """The settings without some, and without those of ZeRO that leave its checkpoints as they are."""
     for section, key in (name.split(".") for name in names):
         if isinstance(settings.get(section), dict):
             settings[section].pop(key, None)
     config = settings.get("run", {}).get("deepspeed")
     if isinstance(config, dict) and isinstance(config.get("zero_optimization"), dict):
-        config["zero_optimization"] = {"stage": config["zero_optimization"].get("stage")}
+        config["zero_optimization"] = {key: config["zero_optimization"].get(key) for key in ("stage", "sub_group_size")}
     return settings
 
 

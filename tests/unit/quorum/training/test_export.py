@@ -12,6 +12,7 @@ from quorum.errors import QuorumError
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.generator.ssft.train import job
 from quorum.models.loading import language_model_class
+from quorum.training.dry_run import estimate
 from quorum.training.models import context_length, load_model
 from quorum.training.processes import this_process
 from quorum.training.run_folder import RunFolder
@@ -20,14 +21,17 @@ from quorum.training.steps import Job
 from tests.tiny_models import CONTEXT, save_tiny_model, tiny_model, tiny_tokenizer
 
 IDS = torch.arange(5, 30)[None]
-EXPERTS = {"num_experts": 4, "num_experts_per_tok": 2, "moe_intermediate_size": 16}
+EXPERTS = {
+    "qwen3_moe": {"num_experts": 4, "num_experts_per_tok": 2, "moe_intermediate_size": 16},
+    "gpt_oss": {"num_local_experts": 4, "num_experts_per_tok": 2, "head_dim": 8},
+}
 VISION = {"hidden_size": 16, "intermediate_size": 16, "num_hidden_layers": 1, "num_attention_heads": 2}
 WRAPPED = {"mistral3": "mistral", "gemma3": "gemma3_text"}
 
 
 def save_start(architecture: str, folder: Path) -> Path:
     if architecture not in WRAPPED:
-        return save_tiny_model(folder, architecture, **(EXPERTS if architecture == "qwen3_moe" else {}))
+        return save_tiny_model(folder, architecture, **EXPERTS.get(architecture, {}))
     text = tiny_model(WRAPPED[architecture], head_dim=8).config.to_dict()
     config = AutoConfig.for_model(architecture, text_config=text, vision_config={**VISION, "head_dim": 8})
     language_model_class(config).from_config(config).save_pretrained(folder)
@@ -35,7 +39,7 @@ def save_start(architecture: str, folder: Path) -> Path:
     return folder
 
 
-def started(architecture: str, folder: Path, *, lora: bool = False, precision: str = "fp32") -> Job:
+def recipe_for(architecture: str, folder: Path, *, lora: bool = False, precision: str = "fp32") -> SsftRecipe:
     (folder / "rows.jsonl").write_text('{"problem": "What is 12 + 30?", "solution": "It is 42."}')
     fields = {
         "model": {"from": str(save_start(architecture, folder / "start"))},
@@ -44,7 +48,17 @@ def started(architecture: str, folder: Path, *, lora: bool = False, precision: s
         "optimizer": {"lr": 0.03},
         "run": {"max_steps": 1, "save_precision": precision},
     }
-    return job(check_recipe(SsftRecipe, fields, "recipe"), RunFolder(folder), this_process())
+    return check_recipe(SsftRecipe, fields, "recipe")
+
+
+def started(architecture: str, folder: Path, **options: Any) -> Job:
+    return job(recipe_for(architecture, folder, **options), RunFolder(folder), this_process())
+
+
+@pytest.mark.parametrize("lora", [False, True])
+@pytest.mark.parametrize("architecture", ["gpt_neo", "qwen3_moe", "gemma3", "gpt_oss"])
+def test_a_dry_run_takes_the_step(architecture: str, lora: bool, tmp_path: Path) -> None:
+    assert estimate(job, recipe_for(architecture, tmp_path, lora=lora), num_gpus=1).memory.activations > 0
 
 
 def logits(model: Any) -> torch.Tensor:

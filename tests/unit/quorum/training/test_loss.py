@@ -106,13 +106,15 @@ def test_chunks_and_checkpointing_change_neither_loss_nor_gradient(
 ) -> None:
     model = tiny_model(architecture, **config).train()
     output_layer, examples = model.get_output_embeddings(), arith_examples(3)
+    logprobs._transforms[output_layer] = None  # so that the model computes all logits itself
     whole_loss, whole = gradients(model, output_layer, examples, [[0, 1, 2]])
-    transform = logprobs._transforms[output_layer]
-    assert (transform.scale, transform.cap) == pytest.approx(expected)
+    del logprobs._transforms[output_layer]
     monkeypatch.setattr(logprobs, "LOGITS_PER_CHUNK", 7 * 400)
     monkeypatch.setattr(logprobs, "logits_at", None)
     (getattr(model, "activation_checkpointing_enable", None) or model.gradient_checkpointing_enable)()
     loss, gradient = gradients(model, output_layer, examples, [[0, 1, 2]])
+    transform = logprobs._transforms[output_layer]
+    assert (transform.scale, transform.cap) == pytest.approx(expected)
     assert loss == pytest.approx(whole_loss, rel=1e-5)
     assert float((gradient - whole).norm() / whole.norm()) < 1e-5
 
