@@ -17,6 +17,7 @@ from quorum.models.api_keys import with_own_keys
 from quorum.models.options import Precision
 from quorum.models.speed import DEFAULT_N, default_samples, few_samples_notes
 from quorum.reranking import solver
+from quorum.reranking.selector import HasSelector
 from quorum.reranking.selectors import SelectorOptions, make_selector
 from quorum.reranking.solution import Event, Solution, Solved, solution_text
 from quorum.reranking.stopping import LIVE_RULES, parse_rule
@@ -125,8 +126,10 @@ class Solver:
 
     @property
     def is_hosted(self) -> bool:
-        """Whether all models are on servers, which can work on several problems at a time."""
-        models = [model for model in (self.generator, self._evaluator) if model is not None]
+        """Whether all models are on servers, which can work on several problems at a time. A reranker is no model."""
+        evaluator = self._evaluator
+        is_reranker = load.is_reranker(evaluator) if isinstance(evaluator, str) else isinstance(evaluator, HasSelector)
+        models = [self.generator] if evaluator is None or is_reranker else [self.generator, evaluator]
         return all(isinstance(model, str) and load.is_remote(model) for model in models)
 
     @property

@@ -10,6 +10,7 @@ import quorum
 from quorum.evaluator.asking import comparisons
 from quorum.evaluator.reply_evaluator import LabelEvaluator, ReplyEvaluator
 from quorum.models.scripted import ScriptedEngine
+from quorum.reranking.learned.reranker import Reranker
 from tests.scripted_models import believes, says
 
 QUESTION = "What is 2 + 3?"
@@ -75,3 +76,10 @@ def test_errors() -> None:
         quorum.Solver(GENERATOR, judge, stop="lossless").solve(QUESTION)
     with pytest.raises(quorum.InputError, match="cannot be combined"):
         quorum.Solver(GENERATOR, EVALUATOR, stop="lossless", max_risk=0.1).solve(QUESTION)
+
+
+def test_a_reranker_lets_a_hosted_generator_work_on_several_problems(tmp_path) -> None:
+    path, url = tmp_path / "reranker.json", "http://127.0.0.1:8100/v1#model"  # never asked
+    reranker = Reranker({"share": 1.0})
+    reranker.save(path)
+    assert [quorum.Solver(url, one).is_hosted for one in (str(path), reranker, "embedded")] == [True, True, False]
