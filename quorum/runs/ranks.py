@@ -27,6 +27,7 @@ MAX_WAIT = timedelta(days=365)  # for the first process, which may sample for da
 # Transformers imports a model's code on first use, and most of that code is shared by all architectures.
 PRELOAD = (
     "transformers.models.llama.modeling_llama",
+    "peft",
     "quorum.training.deepspeed_engine",
     "quorum.pipelines.model_stages",
 )
