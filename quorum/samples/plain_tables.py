@@ -2,10 +2,10 @@
 
 import dataclasses
 import re
-import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from quorum.samples.caveats import field_option, runs_note, why_not_scores
 from quorum.samples.columns import plain_name
 from quorum.samples.importers.table import PER_SAMPLE, ROW_ID, Layout
 from quorum.samples.inference import COPY, MIN_AGREEMENT, MIN_PROBLEMS, Reading, is_flag, is_gold, readings
@@ -20,17 +20,12 @@ MAX_ADVICE = 3  # readings that are shown
 MAX_TRIED = 8
 MAX_BAD = 0.1  # share of records that advice may leave out
 MAX_MISSED = 0.05  # share of samples that the file grades as correct and we do not
-MIN_SCORES = 4  # fewer may follow the grades by chance
-MAX_REWARDS = 4  # different rewards of a rule, such as 0, 0.1 for the right form, and 1
-MAX_RUNS = 12
 MAX_NAME = 500  # characters of a path in a command
-SHOWN = ("id", "problem", "generation", "predicted_answer", "expected_answer", "symbolic_correct")
+SOLVING, GRADING = ("generation", "predicted_answer"), ("expected_answer", "symbolic_correct")  # fields
+SHOWN = ("id", "problem", *SOLVING, *GRADING)
 _ONE_EACH = "No column holds the problems or their ids, so each row counts as a problem of its own."
 _NO_PROBLEMS = "no column is known to hold the problems"
 _THOUGHTS = re.compile(r"think|thought|reasoning|preview|short|trunc|clean|raw|extract")  # of the same samples
-_SETTING = re.compile(
-    r"(?<![a-z])temp|method|strategy|mode$|setting|variant|condition|config|checkpoint|approach|prompt_|style|^step$"
-)
 
 
 class Unclear(ValueError):
@@ -67,7 +62,7 @@ class PlainTable:
         found = self._named(self.given)
         if self._question(found) is not None:
             return None
-        if not found.keys() & {"expected_answer", "symbolic_correct"}:
+        if not found.keys() & GRADING:
             return None if any(map(is_flag, self.head.columns())) else self._checked(found)
         return None if self.options.need_answers and self._is_doubtful(found) else self._checked(found)
 
@@ -86,7 +81,7 @@ class PlainTable:
             if (inferred := self._inferred(confirmed[0], named)) is not None:
                 return inferred
         elif confirmed and question is None and not self._agrees(named):
-            question = "the file's grades do not fit the columns with known names, but several other readings."
+            question = "the file's grades do not fit the columns with known names. They fit several others."
         if question is None:
             return self._despite_doubts(named, found)
         if question.startswith(_NO_PROBLEMS):
@@ -95,7 +90,7 @@ class PlainTable:
             layout, notes = self._checked(named)
             return layout, [*notes, *([] if layout.scope else [_ONE_EACH])]
         advice = self._advice([*self._open_readings(named), *found[:1], *self._side_by_side(found), *found[1:]])
-        is_solved = named.keys() & {"generation", "predicted_answer"} or any(0 < share(r.hits) < COPY for r in found)
+        is_solved = named.keys() & SOLVING or any(0 < share(r.hits) < COPY for r in found)
         if advice and "problem" in named and not is_solved:
             question += " If it only holds problems, let a model solve them with `quorum sample`."
         raise Unclear(question if advice else f"{question} {self._lack(named, found)}", advice)
@@ -129,11 +124,11 @@ class PlainTable:
 
     def _question(self, found: Found) -> str | None:
         """What names leave open; None if nothing."""
-        if not found.keys() & {"generation", "predicted_answer"}:
+        if not found.keys() & SOLVING:
             what = "the model's solutions"
         elif unclear := open_question(found, self.given):
             return f"{unclear}."
-        elif self.options.need_answers and not found.keys() & {"expected_answer", "symbolic_correct"}:
+        elif self.options.need_answers and not found.keys() & GRADING:
             what = "the expected answers"
         elif not found.keys() & {"problem", "id", ROW_ID}:
             what = "the problems"
@@ -153,7 +148,7 @@ class PlainTable:
 
     def _is_doubtful(self, found: Found) -> bool:
         """Whether the file's grades disagree, or so many samples are correct that the columns may be the same thing."""
-        if "expected_answer" not in found or ("expected_answer" in self.given and self.given.keys() & SHOWN[2:4]):
+        if "expected_answer" not in found or ("expected_answer" in self.given and self.given.keys() & SOLVING):
             return False
         scope = layout_of(self.head, found).scope
         flags = (c for c in self.head.columns(scope) if is_flag(c) and c.has_grades and c not in found.values())
@@ -191,14 +186,16 @@ class PlainTable:
         if "problem" not in named or expected.varies_within(named["problem"]):
             raise Unclear(
                 f"{text}, which seems to be the model's own answer. Add a column `expected_answer`. If it does hold "
-                f"the expected answers, name it with {_option('expected_answer', expected)}."
+                f"the expected answers, name it with {field_option('expected_answer', expected)}."
             )
         return layout, [*notes, f"N{text[1:]}. Check that it holds the expected answers, and not the model's own."]
 
     def _ask_about(self, rivals: Sequence[Reading], named: Found, question: str) -> None:
         """Raise Unclear if one of the rivals works. The reading by names comes last."""
         if advice := self._advice(rivals)[: MAX_ADVICE - 1]:
-            as_named = self._tried({field: named[field].name for field in SHOWN[2:5] if field in named})
+            as_named = self._tried(
+                {field: named[field].name for field in (*SOLVING, "expected_answer") if field in named}
+            )
             raise Unclear(question, [*advice, *as_named])
 
     def _inferred(self, reading: Reading, named: Found) -> tuple[Layout, list[str]] | None:
@@ -225,7 +222,7 @@ class PlainTable:
             if (column := reading.columns.get(field)) is not None:
                 named = self._named({**self.given, **fields})
                 known = named.get(field) or named.get(ROW_ID if field == "id" else field)
-                if known is None or known.path != column.path or (field in SHOWN[4:] and open_question(named, fields)):
+                if known is None or known.path != column.path or (field in GRADING and open_question(named, fields)):
                     fields[field] = column.name
         return fields
 
@@ -259,7 +256,7 @@ class PlainTable:
         """The best readings that work and differ."""
         advice: dict[object, Advice] = {}
         shown: list[Reading] = []
-        usable = (r for r in found if not self.options.need_answers or r.columns.keys() & set(SHOWN[4:]))
+        usable = (r for r in found if not self.options.need_answers or r.columns.keys() & GRADING)
         for reading, _ in zip(usable, range(MAX_TRIED), strict=False):
             if len(advice) < MAX_ADVICE and not any(reading.hits and reading.grades_like(other) for other in shown):
                 for tried in self._tried(self._fields(reading)):
@@ -292,7 +289,9 @@ class PlainTable:
         ):
             arguments += ["--score-transform", "sigmoid"]
         arguments += ["--skip-bad-rows"] * (trial.num_bad > 0 and not options.skip_bad_rows)
-        arguments += ["--skip-unlabelled"] * (options.need_answers and trial.num_unlabelled > 0)
+        arguments += ["--skip-unlabelled"] * (
+            options.need_answers and trial.num_unlabelled > 0 and not options.skip_unlabelled
+        )
         result = f"{_counted(len(trial.rows), 'sample')} of {_counted(trial.num_problems, 'problem')}"
         result += f", about {trial.accuracy:.0%} correct" if trial.grades else ""
         result += "" if self.is_whole and trial.is_whole else ", at the start of the file"
@@ -303,10 +302,10 @@ class PlainTable:
     def _lack(self, named: Found, found: Sequence[Reading]) -> str:
         """What a table lacks that no option can supply."""
         has_solutions = any("generation" in r.columns and r.columns["generation"].is_named(MODEL) for r in found)
-        if not has_solutions and not named.keys() & {"generation", "predicted_answer"}:
+        if not has_solutions and not named.keys() & SOLVING:
             sampling = ", or let a model solve the problems with `quorum sample`" if "problem" in named else ""
             return f"Add a column `generation`{sampling}."
-        if named.keys() & set(SHOWN[4:]) or not self.options.need_answers:
+        if named.keys() & GRADING or not self.options.need_answers:
             return "No reading of the columns works. Name them with --field, such as --field generation=NAME."
         if "problem" not in named and (key := named.get("id")):
             place = "the batch's input or the data set" if plain_name(key.name) == "custom_id" else "the data set"
@@ -327,11 +326,11 @@ class PlainTable:
         """
         given, notes = self.given if given is None else given, []
         if (scores := found.get("reward_model_score")) and "reward_model_score" not in given:
-            if reason := self._why_not_scores(found):
+            if reason := why_not_scores(scores, self._trial(found), is_transformed=bool(self.options.score_transform)):
                 found = {field: column for field, column in found.items() if field != "reward_model_score"}
                 notes.append(
                     f"`{shown_keys([scores.name])}` {reason}, so it is not used to rerank. If an evaluator wrote it, "
-                    f"add {_option('reward_model_score', scores)}."
+                    f"add {field_option('reward_model_score', scores)}."
                 )
             elif scores.has_grades and scores.num_distinct > 1 and "symbolic_correct" not in found:
                 what = "holds only 0 and 1, which may be grades or an evaluator's scores"
@@ -340,47 +339,7 @@ class PlainTable:
         layout = layout_of(
             self.head, found, ranked_by=None if self.options.score in Row.model_fields else self.options.score
         )
-        return layout, notes + self._runs_note(found, layout)
-
-    def _why_not_scores(self, found: Found) -> str | None:
-        """Why the column named like a score is none; None if it may be one.
-
-        Reranking by rewards that were computed from the expected answers would look perfect.
-        """
-        trial = self._trial(found)
-        pairs = [(score, grade) for i, grade in trial.grades.items() if (score := trial.scores[i]) is not None]
-        values = {score for score in trial.scores if score is not None}
-        top = max(values, default=0)
-        are_rewards = len(pairs) >= MIN_SCORES and len(values) <= MAX_REWARDS and min(values) in (-1, 0)
-        if are_rewards and share((score >= 1) == grade for score, grade in pairs) >= MIN_AGREEMENT:
-            return "was computed from the expected answers"
-        if any(isinstance(value, bool) for value in found["reward_model_score"].filled):
-            return "holds grades"
-        per_problem = {(row.id, score) for row, score in zip(trial.rows, trial.scores, strict=True)}
-        is_fixed = len(per_problem) == trial.num_problems and len(trial.rows) >= MIN_SCORES
-        if (
-            is_fixed
-            and top > 1
-            and all(float(value).is_integer() for value in values)
-            and not self.options.score_transform
-        ):
-            return "never differs between the samples of a problem, like the points that a question is worth"
-        return None
-
-    def _runs_note(self, found: Found, layout: Layout) -> list[str]:
-        """A note if a setting tells runs apart whose samples vote together."""
-        key = found.get("id") or found.get("problem")
-        if key is None or ("model" in found and found["model"].num_distinct > 1):
-            return []
-        for column in self.head.columns(layout.scope):
-            is_setting = column.is_named(_SETTING) and column.is_scalar and 1 < column.num_distinct <= MAX_RUNS
-            if is_setting and not column.prose and column.varies_within(key) > 0.5:
-                name, values = shown_keys([column.name]), shown_keys(dict.fromkeys(filter(None, column.texts)))
-                return [
-                    f"The file holds runs that differ in `{name}` ({values}). Their samples vote together. To see the "
-                    f"accuracy of each run, add {_option('model', column)}."
-                ]
-        return []
+        return layout, notes + runs_note(found, self.head.columns(layout.scope))
 
 
 def _has_other_model(reading: Reading, own: Column) -> bool:
@@ -391,10 +350,6 @@ def _has_other_model(reading: Reading, own: Column) -> bool:
 def _has_gold(reading: Reading) -> bool:
     reference = reading.columns.get("expected_answer")
     return reference is None or is_gold(reference) or reference.prose > 0.5
-
-
-def _option(field: str, column: Column) -> str:
-    return f"--field {shlex.quote(f'{field}={shown_keys([column.name])}')}"
 
 
 def _counted(number: int, noun: str) -> str:

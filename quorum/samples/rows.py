@@ -33,6 +33,7 @@ class ReadOptions:
         fields: field of a row -> column that holds it. If given, the files are plain tables.
         records: the place of the records in a file that is one JSON object, such as `details.direct`.
         need_answers: stop if a plain table has no column with expected answers or grades.
+        skip_unlabelled: whether the caller leaves out problems without them, so that advice need not say so.
     """
 
     importer: str | None = None
@@ -43,6 +44,7 @@ class ReadOptions:
     fields: Mapping[str, str] | None = None
     records: str | None = None
     need_answers: bool = False
+    skip_unlabelled: bool = False
 
 
 DEFAULT_OPTIONS = ReadOptions()
