@@ -26,11 +26,13 @@ from quorum.reranking.excerpts import TRAINING_CHARS
 from quorum.reranking.formatting import percent, points
 from quorum.reranking.grading import GradedProblem
 from quorum.reranking.learned.cross_validation import cross_validate
+from quorum.reranking.learned.reranker import Reranker
 from quorum.reranking.learned.training import train
 from quorum.reranking.planning.costs import count_tokens
 from quorum.reranking.planning.picking import Goal, Picker
 from quorum.reranking.planning.planner import STOP_RULES, make_plans
 from quorum.reranking.planning.plans import Plan, full_vote
+from quorum.reranking.solution import Solved
 from quorum.reranking.stopping.replay import replay
 from quorum.reranking.stopping.rules import Watch, parse_rule
 from quorum.reranking.stopping.timeline import Games
@@ -53,8 +55,9 @@ THRESHOLDS = (0.7, 0.8, 0.9, 0.95, 0.98, 0.995)  # of Adaptive-Consistency
 NUM_ORDERS = 12
 RACE = "race:3:8"
 LIVE_SETS = ("aime_hmmt_qwen3_4b_k128", "math100_r1_llama8b_k32_long")
-LIVE_PROBLEMS, LIVE_SAMPLES, LIVE_THREADS = 20, 32, 10
-SAMPLE_S, TICK_S = 10.0, 0.4  # for a sample of average length, and between its pieces
+LIVE_PROBLEMS, LIVE_SAMPLES = 20, 32
+STAGGER_S = 4.0  # between the starts of two problems, so that they do not wait for the processor
+SAMPLE_S, TICK_S = 25.0, 1.0  # for a sample of average length, and between its pieces
 
 
 def read(name: str, *, page_bytes: int = 0) -> Sequence[GradedProblem]:
@@ -126,13 +129,16 @@ def live_table() -> Iterator[str]:
     yield "| --- | --- | ---: | ---: | ---: | ---: |"
     for name in LIVE_SETS:
         problems = read(name, page_bytes=2**28)
-        for stop, learned_from in ((RACE, ()), (RACE, problems[LIVE_PROBLEMS:]), ("budget:0.05", ())):
-            *ratios, same = live_run(problems[:LIVE_PROBLEMS], stop, learned_from)
-            rule = f"`{stop}`{' with a reranker' * bool(learned_from)}"
-            yield f"| {SETS[name]} | {rule} | {' | '.join(f'{ratio:.2f}' for ratio in ratios)} | {same:.0%} |"
+        runs = ((RACE, None), (RACE, train(problems[LIVE_PROBLEMS:])), ("budget:0.05", None))
+        with ThreadPoolExecutor(len(runs)) as threads:  # they mostly wait
+            results = [threads.submit(live_run, problems[:LIVE_PROBLEMS], *run) for run in runs]
+            for (stop, reranker), result in zip(runs, results, strict=True):
+                *ratios, same = result.result()
+                rule = f"`{stop}`{' with a reranker' * (reranker is not None)}"
+                yield f"| {SETS[name]} | {rule} | {' | '.join(f'{ratio:.2f}' for ratio in ratios)} | {same:.0%} |"
 
 
-def live_run(problems: Sequence[GradedProblem], stop: str, learned_from: Sequence[GradedProblem]) -> list[float]:
+def live_run(problems: Sequence[GradedProblem], stop: str, reranker: Reranker | None) -> list[float]:
     """Generated tokens, reported tokens and time, divided by the replay's; and how often both are right or wrong."""
     lengths = [own.round().clip(min=1) for own in count_tokens(problems).lengths or ()]
     games = Games(problems, lengths, budget=LIVE_SAMPLES, num_orders=1, seed=0)
@@ -143,7 +149,7 @@ def live_run(problems: Sequence[GradedProblem], stop: str, learned_from: Sequenc
     }
     recordings = {seed: (_text(*found), found[1]) for seed, found in drawn.items()}
     cut_off = {seed for seed, (candidate, _) in drawn.items() if candidate.is_cut_off}
-    reranker, rule = train(learned_from) if learned_from else None, parse_rule(stop)
+    rule = parse_rule(stop)
     if rule.parameter is not None and rule.slots is not None:
         scores = reranker and [
             np.array(reranker.score_candidates(p.problem.text, p.candidates), dtype=float) for p in problems
@@ -159,12 +165,15 @@ def live_run(problems: Sequence[GradedProblem], stop: str, learned_from: Sequenc
         solver.solve("Load the client.")
 
         def solve(problem: GradedProblem) -> tuple[int, float, bool]:
+            time.sleep(STAGGER_S * problems.index(problem))
             start_s = time.monotonic()
-            found = solver.solve(Problem(problem.problem.id, problem.problem.text or problem.problem.id))
+            *_, last = solver.events(Problem(problem.problem.id, problem.problem.text or problem.problem.id))
+            assert isinstance(last, Solved)
+            found = last.solution
             is_right = grade(candidate=found.answer, expected=problem.problem.expected_answer or "") is Grade.EQUAL
             return found.usage.completion_tokens, time.monotonic() - start_s, is_right
 
-        with ThreadPoolExecutor(LIVE_THREADS) as threads:
+        with ThreadPoolExecutor(len(problems)) as threads:
             tokens_P, seconds_P, is_right_P = np.array(list(threads.map(solve, problems))).T
     tokens = spent.tokens.sum()
     same = 1 - np.abs(is_right_P - right_P1[:, 0]).mean()
