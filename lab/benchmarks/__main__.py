@@ -39,6 +39,7 @@ BENCHMARKS = (  # the ends of their commands
     "bulk rows",
     "bulk workers",
     "growth",
+    "long_samples",
 )
 
 
