@@ -3,14 +3,6 @@
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol, TypeVar
 
-from quorum.reranking.formatting import aligned_table as aligned_table
-from quorum.reranking.formatting import counted as counted
-from quorum.reranking.formatting import interval as interval
-from quorum.reranking.formatting import p_value as p_value
-from quorum.reranking.formatting import percent as percent
-from quorum.reranking.formatting import points as points
-from quorum.reranking.markup import inline_html as inline_html
-from quorum.reranking.markup import to_html as to_html
 from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import STRATEGIES
 

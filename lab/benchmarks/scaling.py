@@ -8,7 +8,7 @@ short training run measure on your machine.
 
 from dataclasses import dataclass
 
-from quorum.reranking.naming import aligned_table
+from quorum.reranking.formatting import aligned_table
 
 PROBLEMS, SAMPLES = 12_500, 64
 PROMPT_TOKENS, SOLUTION_TOKENS = 150, 350  # MATH

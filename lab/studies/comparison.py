@@ -14,7 +14,7 @@ from quorum.config import Section, load_recipe
 from quorum.errors import InputError, QuorumError, unknown
 from quorum.pipelines.stages import StageResult
 from quorum.reranking.estimators.intervals import AdjustedComparison, compare, compare_all, interval
-from quorum.reranking.naming import aligned_table, counted, p_value, percent, points
+from quorum.reranking.formatting import aligned_table, counted, p_value, percent, points
 from quorum.samples.write import atomic_file
 from quorum.terminal import say
 from quorum.training.settings import RunSection

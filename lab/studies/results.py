@@ -19,7 +19,7 @@ from quorum.lab.studies.comparison import accuracy, gain
 from quorum.reranking.estimators.estimates import Estimate, estimate
 from quorum.reranking.grading import GradedProblem
 from quorum.reranking.naming import stem, title
-from quorum.reranking.report.sections import score_quality
+from quorum.reranking.report.scores import score_quality
 
 OWN = Path(str(DEMO_SAMPLES))
 STUDY = Path(__file__).parent / "data"

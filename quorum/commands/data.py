@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from quorum.commands.files import OUTPUT_HELP, check_not_read
 from quorum.commands.options import add_field_argument, positive, seed
 from quorum.errors import InputError, unknown
-from quorum.reranking.naming import counted
+from quorum.reranking.formatting import counted
 from quorum.terminal import inert
 
 if TYPE_CHECKING:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.errors import InputError, place_of
-from quorum.reranking.naming import counted
+from quorum.reranking.formatting import counted
 from quorum.samples import ReadCounts
 from quorum.samples.output import NAMES
 from quorum.samples.sources import STDIN, data_files

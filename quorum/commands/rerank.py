@@ -23,7 +23,7 @@ from quorum.commands.options import (
     seed,
 )
 from quorum.errors import InputError
-from quorum.reranking.naming import counted
+from quorum.reranking.formatting import counted
 from quorum.reranking.strategies import VOTE, WEIGHTED_VOTE
 from quorum.runs.pool import num_workers
 from quorum.samples.write import is_stream

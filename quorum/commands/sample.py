@@ -23,7 +23,7 @@ from quorum.commands.options import (
     uses_workers,
 )
 from quorum.errors import InputError
-from quorum.reranking.naming import counted
+from quorum.reranking.formatting import counted
 from quorum.terminal import Progress, inert
 
 if TYPE_CHECKING:

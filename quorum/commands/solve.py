@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, output_file
 from quorum.commands.options import SETTINGS, add_solving_arguments, positive, setting_overrides
 from quorum.errors import InputError, QuorumError, Unavailable
-from quorum.reranking.naming import counted
+from quorum.reranking.formatting import counted
 from quorum.terminal import inert
 
 PROBLEMS_AT_A_TIME = 16  # on a server

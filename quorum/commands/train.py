@@ -23,7 +23,7 @@ from quorum.commands.options import (
     sample_options,
 )
 from quorum.errors import InputError, unknown
-from quorum.reranking.naming import counted
+from quorum.reranking.formatting import counted
 from quorum.terminal import Progress, inert
 
 # name -> (package, recipe class, help). The package's `train` module has `train(recipe, folder, *, overwrite)`,

@@ -12,11 +12,8 @@ from quorum.reranking.estimators.estimates import Estimate
 from quorum.reranking.grading import Graded, GradedProblem
 from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.report.file_names import MARKDOWN, PAGE, PER_PROBLEM, REPORT
-from quorum.reranking.report.markdown import table as table
-from quorum.reranking.report.markdown import table_note as table_note
 from quorum.reranking.report.markdown import to_markdown
 from quorum.reranking.report.report import Report
-from quorum.reranking.report.stopping_table import stopping_markdown as stopping_markdown
 from quorum.samples.write import atomic_file, write_parts
 
 

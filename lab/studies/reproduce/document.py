@@ -11,9 +11,10 @@ from quorum.lab.studies.reproduce.measure import Results, TestSamples
 from quorum.lab.studies.reproduce.plan import BOTH, CONTROL, LIKELIHOOD, LOSSES, RERANKERS, SMALL, ReproduceRecipe
 from quorum.reranking.estimators.estimates import top_k_share
 from quorum.reranking.estimators.intervals import compare_all
-from quorum.reranking.naming import aligned_table, percent, stem, title
+from quorum.reranking.formatting import aligned_table, percent
+from quorum.reranking.naming import stem, title
 from quorum.reranking.report.figures import Figure
-from quorum.reranking.report.sections import score_quality
+from quorum.reranking.report.scores import score_quality
 
 # generator -> title; Pass@1, Maj1@64 and Pass@64 in the paper. Its small model is PaLM 2-S*.
 GENERATORS: dict[str, tuple[str, tuple[float, ...]]] = {

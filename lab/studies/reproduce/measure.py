@@ -29,7 +29,7 @@ from quorum.reranking.estimators.estimates import (
 from quorum.reranking.grading import Graded, grade_rows
 from quorum.reranking.report.figures import Figure, accuracy_by_parameter, correct_samples, upper_bounds
 from quorum.reranking.report.report import build_report
-from quorum.reranking.report.sections import pooled_candidates, rescored
+from quorum.reranking.report.scores import pooled_candidates, rescored
 from quorum.samples import read_rows
 from quorum.types import FloatArray
 

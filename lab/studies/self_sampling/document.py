@@ -13,8 +13,8 @@ from quorum.lab.studies.comparison import Claim, accuracy, change, duration, fin
 from quorum.lab.studies.self_sampling.plan import ARMS, BASELINE, ArmsRecipe, run_name
 from quorum.pipelines.stages import StageResult
 from quorum.reranking.estimators.intervals import compare_all
+from quorum.reranking.formatting import aligned_table, counted, percent
 from quorum.reranking.grading import grade_rows
-from quorum.reranking.naming import aligned_table, counted, percent
 from quorum.samples import read_rows
 from quorum.types import FloatArray
 

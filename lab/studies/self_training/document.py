@@ -10,7 +10,8 @@ from quorum.lab.studies.self_training.plan import TITLES, ComparisonRecipe, Runs
 from quorum.pipelines.self_training.analysis import analyse, measure
 from quorum.pipelines.self_training.analysis import to_markdown as analysis_markdown
 from quorum.reranking.estimators.intervals import compare_all
-from quorum.reranking.naming import aligned_table, counted, title
+from quorum.reranking.formatting import aligned_table, counted
+from quorum.reranking.naming import title
 from quorum.types import FloatArray
 
 Metrics = Mapping[tuple[str, int], FloatArray]

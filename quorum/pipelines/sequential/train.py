@@ -21,10 +21,11 @@ from quorum.pipelines.sequential.recipe import GENERATOR, SAMPLES, VALIDATION_SA
 from quorum.pipelines.stages import Stage, input_settings, run_stages, stages_for, start_pipeline
 from quorum.problems import HeldOut, check_apart, read_examples, read_problems
 from quorum.problems.named import with_problem_files
-from quorum.reranking.naming import p_value, points, title
+from quorum.reranking.formatting import p_value, points
+from quorum.reranking.naming import title
 from quorum.reranking.report import findings
 from quorum.reranking.report.comparison import RunComparison, comparison_markdown
-from quorum.reranking.report.folder import table, table_note
+from quorum.reranking.report.markdown import table, table_note
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 from quorum.runs.ranks import is_first
 from quorum.samples.write import atomic_file

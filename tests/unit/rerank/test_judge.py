@@ -11,7 +11,7 @@ from quorum.models.scripted import ScriptedEngine
 from quorum.reranking.estimators.estimates import estimate
 from quorum.reranking.grading import Graded, grade_rows
 from quorum.reranking.judge import Judge, Question, verdict
-from quorum.reranking.report.sections import caveats
+from quorum.reranking.report.caveats import caveats
 from quorum.reranking.verdicts import graded_rows
 from quorum.samples.rows import Row
 

@@ -8,7 +8,7 @@ import pytest
 from quorum.errors import InputError, QuorumError
 from quorum.models import Completion, Request, SamplingParams
 from quorum.reranking.grading import GradedProblem
-from quorum.reranking.report.folder import stopping_markdown
+from quorum.reranking.report.stopping_table import stopping_markdown
 from quorum.reranking.solution import SampleDrawn, Solution, Solved
 from quorum.reranking.solver import ProblemSolver, SolveOptions
 from quorum.reranking.stopping.lossless import num_scored
