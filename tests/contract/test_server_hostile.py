@@ -211,7 +211,7 @@ ANSWERS = [
     rerank("candidate of nothing", "[{}]"),
     rerank("candidate of a list", '[["answer", "5"]]'),
     rerank("answer too long", json.dumps([{"answer": "5" * 2001}])),
-    rerank("text too long", json.dumps([{"text": "5" * 32001}])),
+    rerank("text too long", json.dumps([{"text": "5" * 200_001}])),
 ]
 OTHERS = [
     Attack("texts without a query", 422, b'{"texts": ["x"]}', "/v1/rerank"),
