@@ -1,5 +1,5 @@
-# The frozen part of the evaluator for everyday questions; embedded-everyday-verdict.yaml adds the verdict. It starts from
-# that for stories. Run by recipes/embedded.sh.
+# The evaluator for everyday questions that ships with Quorum. It starts from the one for stories. Run by
+# recipes/embedded.sh.
 model:
   from: evaluator/model
   attention: eager  # faster than sdpa on CPUs at these lengths

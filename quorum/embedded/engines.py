@@ -3,6 +3,7 @@
 Shapes: S samples, R distinct texts among them, T tokens, V vocabulary.
 """
 
+import math
 from collections.abc import Callable, Iterator, Sequence
 from copy import copy
 from dataclasses import dataclass, replace
@@ -239,18 +240,41 @@ class EmbeddedEvaluator:
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         """P(correct) of each solution; None if it is too long for the model."""
         solutions = list(map(bare_solution, solutions))
-        prompts = {text: self._tokenizer.encode(self._prompt.text(problem, text)) for text in set(solutions)}
+        raw = self._raw_scores(problem, set(solutions))
+        scores = raw if self._calibrate is None else {text: self._calibrate(score) for text, score in raw.items()}
+        return [scores.get(text) for text in solutions]
+
+    def _raw_scores(self, problem: str, solutions: set[str]) -> dict[str, float]:
+        prompts = {text: self._tokenizer.encode(self._prompt.text(problem, text)) for text in solutions}
         fitting = sorted((tokens, text) for text, tokens in prompts.items() if len(tokens) <= self.model.max_tokens)
         cache = self.model.new_cache(1, max((len(tokens) for tokens, _ in fitting), default=0))
         scores, before = {}, list[int]()
         for tokens, text in fitting:  # in this order, the cache holds the longest beginning that was read already
             start = min(shared_length(before, tokens), len(tokens) - 1)
             logits_V = self.model.read(tokens[start:], cache, start=start)[0, -1]
-            raw = score_of(*logits_V[self._labels].tolist())
-            scores[text] = raw if self._calibrate is None else self._calibrate(raw)
+            scores[text] = score_of(*logits_V[self._labels].tolist())
             self.num_tokens += len(tokens) - start
             before = tokens
-        return [scores.get(text) for text in solutions]
+        return scores
+
+
+class LikelihoodEvaluator(EmbeddedEvaluator):
+    """Scores solutions by their likelihood under a model that learned correct solutions only."""
+
+    def _raw_scores(self, problem: str, solutions: set[str]) -> dict[str, float]:
+        head = self._tokenizer.encode(self._prompt.head(problem))
+        texts = {text: [*self._tokenizer.encode(f" {text}"), END] for text in solutions}
+        fitting = {text: tokens for text, tokens in texts.items() if len(head) + len(tokens) <= self.model.max_tokens}
+        if not fitting:
+            return {}
+        cache = self.model.new_cache(1, len(head) + max(map(len, fitting.values())))
+        last_V = self.model.read(head, cache)[0, -1]
+        self.num_tokens += len(head) + sum(len(tokens) - 1 for tokens in fitting.values())
+        scores = {}
+        for text, tokens in fitting.items():
+            logits_TV = self.model.read(tokens, cache, start=len(head), last=len(tokens))[0, :-1]
+            scores[text] = math.exp(log_likelihood(np.vstack([last_V, logits_TV]), tokens))
+        return scores
 
 
 class EmbeddedEvaluators:
@@ -274,7 +298,8 @@ class EmbeddedEvaluators:
             card = read_card(folder)
             calibration = calibration_of(card, name=str(folder)) if calibrated else None
             calibrate = calibration.scores if calibration else None
-            evaluators.append(EmbeddedEvaluator(folder, prompt=VerdictPrompt.from_card(card), calibrate=calibrate))
+            kind = LikelihoodEvaluator if card and card.score == "likelihood" else EmbeddedEvaluator
+            evaluators.append(kind(folder, prompt=VerdictPrompt.from_card(card), calibrate=calibrate))
         return cls(evaluators, [read_phrases(folder / PHRASES) for folder in _folders(models, "generator")])
 
     @property
@@ -282,4 +307,14 @@ class EmbeddedEvaluators:
         return sum(evaluator.num_tokens for evaluator in self._evaluators)
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
-        return self._evaluators[most_familiar(problem, self._phrases)].score(problem, solutions)
+        """On unknown kinds of problems a verdict is arbitrary, so they go to the likelihood, which is low there."""
+        place = most_familiar(problem, self._phrases)
+        is_known = familiar.is_familiar(problem, self._phrases[place])
+        return self._evaluators[place if is_known else -1].score(problem, solutions)
+
+
+def log_likelihood(logits_TV: Floats, tokens: Sequence[int]) -> float:
+    """The summed log-probability of tokens, given the logits before each."""
+    exact_TV = logits_TV.astype(np.float64)
+    exact_TV -= exact_TV.max(axis=-1, keepdims=True)
+    return float((exact_TV[np.arange(len(tokens)), tokens] - np.log(np.exp(exact_TV).sum(axis=-1))).sum())

@@ -145,12 +145,12 @@ class Llama:
         width = self.embedding_VE.shape[1] // self.num_heads
         return np.zeros((len(self.layers), 2, num_rows, self.num_heads, num_tokens, width), dtype=np.float32)
 
-    def read(self, tokens: Sequence[int], cache: Floats, *, start: int = 0) -> Floats:
-        """Logits after one text, [1, 1, V]; its first `start` tokens are in the cache's first row."""
-        return self.logits(np.array([tokens]), cache, np.array([start]))
+    def read(self, tokens: Sequence[int], cache: Floats, *, start: int = 0, last: int = 1) -> Floats:
+        """Logits after the last tokens of one text, [1, last, V]; its first `start` are in the cache's first row."""
+        return self.logits(np.array([tokens]), cache, np.array([start]), last=last)
 
-    def logits(self, tokens_RT: Ints, cache: Floats, lengths_R: Ints) -> Floats:
-        """Logits after the last new token, [R, 1, V].
+    def logits(self, tokens_RT: Ints, cache: Floats, lengths_R: Ints, *, last: int = 1) -> Floats:
+        """Logits after the last new tokens, [R, last, V].
 
         Args:
             tokens_RT: the new tokens of each row.
@@ -174,8 +174,8 @@ class Llama:
             gate, value = halves(gate_and_input)
             # the SiLU's sigmoid, written with tanh to avoid overflow
             hidden_NE = hidden_NE + (gate * 0.5 * (1 + np.tanh(gate * 0.5)) * value) @ layer.mlp_output.T
-        last_RE = hidden_NE.reshape(*tokens_RT.shape, -1)[:, -1]
-        return (self._normed(last_RE, self.norm_E) @ self.embedding_VE.T)[:, None]
+        last_NE = hidden_NE.reshape(*tokens_RT.shape, -1)[:, -last:].reshape(-1, hidden_NE.shape[-1])
+        return (self._normed(last_NE, self.norm_E) @ self.embedding_VE.T).reshape(len(tokens_RT), last, -1)
 
     def _normed(self, hidden_NE: Floats, weight_E: Floats) -> Floats:
         squares = np.square(hidden_NE).sum(axis=-1, keepdims=True) / hidden_NE.shape[-1]

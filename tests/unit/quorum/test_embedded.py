@@ -5,8 +5,8 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from quorum.embedded.engines import EmbeddedEvaluator, EmbeddedGenerator, EmbeddedGenerators, draw
-from quorum.evaluator.scoring import Scorer, VerdictModel
+from quorum.embedded.engines import EmbeddedEvaluator, EmbeddedGenerator, EmbeddedGenerators, LikelihoodEvaluator, draw
+from quorum.evaluator.scoring import Scorer
 from quorum.loading.models import EMBEDDED_MODELS
 from quorum.models import Request, SamplingParams
 from quorum.models.loading import load_model
@@ -74,16 +74,17 @@ def test_draws_only_likely_tokens() -> None:
     assert share_of_tokens(SamplingParams(temperature=0)) == [0, 1, 0, 0]
 
 
-@pytest.mark.parametrize("name", ["evaluator", "everyday-evaluator"])
-def test_scores_like_transformers(name: str) -> None:
+@pytest.mark.parametrize(
+    ("name", "kind"), [("evaluator", EmbeddedEvaluator), ("everyday-evaluator", LikelihoodEvaluator)]
+)
+def test_scores_like_transformers(name: str, kind: type[EmbeddedEvaluator]) -> None:
     folder = EMBEDDED_MODELS / name
     right = "3 * 12 = 36\n36 - 5 = 31\n#### 31"
     solutions = ["7" * 768, right, right.replace("31", "32"), "3 + 12 = 15\n#### 15", ""]
     scorer = Scorer.from_pretrained(str(folder), device="cpu", calibrated=False)
-    assert isinstance(scorer.model, VerdictModel)
     too_long, *expected = scorer.score(PROBLEM, solutions)
     prompt = VerdictPrompt.from_card(read_card(folder))
-    first, *scores = EmbeddedEvaluator(folder, prompt=prompt).score(PROBLEM, solutions)
+    first, *scores = kind(folder, prompt=prompt).score(PROBLEM, solutions)
     assert first is too_long is None
     assert scores == pytest.approx(expected, rel=1e-3)
 
