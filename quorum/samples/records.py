@@ -16,7 +16,7 @@ from pydantic_core import from_json
 from quorum.errors import RowError
 from quorum.samples.sheets import MOST_ABOVE, Numbered, num_known, table_records
 
-CHUNK_BYTES, MAX_CHUNK_BYTES = 1 << 20, 16 << 20
+CHUNK_BYTES, MAX_CHUNK_BYTES = 1 << 18, 16 << 20
 
 # Everything that leaves the nesting depth unchanged: whole strings, and characters that are neither quote nor bracket.
 # The first pattern for strings only stops at quotes, which is several times faster on LaTeX. It gives up where two

@@ -1,5 +1,6 @@
 """The contract of all importers, checked on a small file in each tool's real layout."""
 
+import contextlib
 import json
 import os
 import threading
@@ -145,9 +146,9 @@ def test_reads_as_a_stream(name: str, tmp_path: Path) -> None:
     writer.start()
     try:
         rows = read_rows([Path(f"/dev/fd/{read_end}")], options=ReadOptions(importer=name))
-        next(rows)
-        assert num_written < 1 << 20
-        rows.close()  # type: ignore[attr-defined]  # a generator
+        with contextlib.closing(rows):  # otherwise the pipe stays open, and the writer never ends
+            next(rows)
+            assert num_written < 1 << 20
     finally:
         os.close(read_end)
         writer.join()
