@@ -215,7 +215,7 @@ def test_refuses_reports_with_different_extraction(tmp_path: Path, capsys: pytes
 
 
 def test_shows_the_warnings_of_both_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    a = write_rows(tmp_path / "a.jsonl", num_right=10)
+    a = write_rows(tmp_path / "a.jsonl", num_right=25)  # with fewer, its answers fit the next problem better
     b = write_rows(tmp_path / "b.jsonl", num_right=30)
     rows = [json.loads(line) for line in b.read_text().splitlines()]
     b.write_text("".join(json.dumps({**row, "model": f"m{row['sample']}"}) + "\n" for row in rows) + "{\n")
@@ -237,7 +237,10 @@ def test_json_records_settings_and_files(tmp_path: Path, capsys: pytest.CaptureF
     assert found["settings"]["extraction"] == {"last_number": True, "re_extract": False}
     assert found["settings"]["seed"] == 3
     assert [len(found[files][0]["sha256"]) for files in ("a_files", "b_files")] == [64, 64]
-    assert {(m["a_estimator"], m["b_standard_error"]) for m in found["metrics"]} == {("exact", 0.0)}
+    assert {(m["a_estimator"], m["b_standard_error"]) for m in found["metrics"]} == {
+        ("exact", 0.0),
+        ("cross-validation", 0.0),
+    }
 
 
 def test_greedy_samples_in_only_one_run(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
