@@ -87,7 +87,9 @@ def training(folder: Path, job: Job) -> None:
             return
         layer: Any = nn.Linear(1, 1, bias=False)
         engine = PlainEngine(layer, OptimizerSection())
-        session = Session(run, process, RunSection(max_steps=4), tokenizer=layer, base=layer, engine=engine)
+        session = Session(
+            job.recipe, run, process, RunSection(max_steps=4), None, tokenizer=layer, base=layer, engine=engine
+        )
         state = load_checkpoint(session)
         while state.step < 4:
             job.work()
