@@ -3,6 +3,7 @@
 Such a file shows a large gain from reranking, because any evaluator can tell that a solution is off topic.
 """
 
+import itertools
 import math
 import random
 import re
@@ -96,8 +97,16 @@ def _by_answers(problems: Sequence[GradedProblem]) -> str | None:
     chance = max(Counter(expected).values()) / len(expected)
     if share(shift) < max(2 * own, chance) + max(MIN_SHARE, MIN_MISFITS / len(problems)):
         return None
+    if own >= MIN_SHARE and _count_up(expected):  # being off by one then gives a neighbour's answer too
+        return None
     place = f"{abs(shift)} {'later' if shift > 0 else 'earlier'}"
     return (
         f"The solutions fit other problems than their own: {own:.0%} have their own problem's expected answer, but "
         f"{share(shift):.0%} have that of the problem {place} in the file."
     )
+
+
+def _count_up(answers: Sequence[str | None]) -> bool:
+    """Whether most answers are whole numbers close to the one before, as in generated problems."""
+    numbers = [int(answer) for answer in answers if answer and answer.isdecimal() and len(answer) < 10]
+    return 2 * sum(abs(a - b) <= MAX_SHIFT for a, b in itertools.pairwise(numbers)) > len(answers)
