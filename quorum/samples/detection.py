@@ -197,8 +197,8 @@ class Detector:
         if together and all(_is_one_problem(records, given) for records in tables.values()):
             return table_at(value, together)
         if len(tables) > 1:
-            places = [*itertools.islice(tables, MAX_ADVICE), *filter(None, [together])]
-            advice = [each for place in places for each in self._table_advice(value, place)]
+            choices = [*itertools.islice(tables, MAX_ADVICE), *filter(None, [together])]
+            advice = [each for place in choices for each in self._table_advice(value, place)]
             raise Unclear(f"{several(tables)}." + ("" if advice else " Choose one with --records."), advice)
         return next((with_model(records, value) for records in tables.values()), None)
 

@@ -296,10 +296,9 @@ class _Reader:
         name = self._ranked_by
         if name is None:
             return row
-        value = getattr(row, name, None)
-        if isinstance(value, str):  # as in CSV files
-            with contextlib.suppress(ValueError):
-                value = float(value)
+        value: Any = getattr(row, name, None)
+        with contextlib.suppress(ValueError):
+            value = float(value) if isinstance(value, str) else value  # as in CSV files
         steps = value if isinstance(value, list | tuple) else [value]
         if any(isinstance(step, bool) or not isinstance(step, int | float | None) for step in steps):
             raise ValueError(f"`{name}` must be a number to rank by; got {shown(value)}")
