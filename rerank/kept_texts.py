@@ -5,7 +5,7 @@ import sys
 from typing import NamedTuple
 
 MIN_CHARS = 600  # of a shortened solution; if these do not fit, later solutions are dropped
-STEP = 1.3  # from one limit on the length to the next
+STEP = 1.5  # from one limit on the length to the next
 HEAD_SHARE = 0.35  # the end of a solution says more than its beginning
 
 
@@ -59,17 +59,19 @@ class KeptTexts:
             return
         ends = _Ends(text, 0, "").shortened(self._max_chars)
         self._longest = max(self._longest, len(ends.head) + len(ends.tail))
-        while self._num_bytes + ends.num_bytes > self._max_bytes and self._longest > MIN_CHARS:
+        num_bytes = ends.num_bytes
+        while self._num_bytes + num_bytes > self._max_bytes and self._longest > MIN_CHARS:
             num_steps = math.ceil(math.log(self._longest / MIN_CHARS, STEP)) - 1
             self._longest = self._max_chars = min(int(MIN_CHARS * STEP**num_steps), self._longest - 1)
             self._texts = {known: kept.shortened(self._max_chars) for known, kept in self._texts.items()}
             self._num_bytes = sum(kept.num_bytes for kept in self._texts.values())
             ends = ends.shortened(self._max_chars)
-        if self._num_bytes + ends.num_bytes > self._max_bytes:
+            num_bytes = ends.num_bytes
+        if self._num_bytes + num_bytes > self._max_bytes:
             self.num_dropped += 1
         else:
             self._texts[key] = ends
-            self._num_bytes += ends.num_bytes
+            self._num_bytes += num_bytes
 
     def texts(self) -> dict[tuple[str, int], str]:
         return {key: ends.text() for key, ends in self._texts.items()}

@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 from quorum.lab.benchmarks.timing import options, print_ratio
@@ -48,16 +49,16 @@ def main() -> None:
     args = options(__doc__, problems=200, chars=50_000, rounds=1)
     with tempfile.TemporaryDirectory() as folder:
         samples, shorter = Path(folder, "samples.jsonl"), Path(folder, "shorter.jsonl")
-        write_samples(samples, args.problems, args.chars)
-        write_samples(shorter, args.problems, args.chars // 4)
+        with ProcessPoolExecutor(1) as pool:  # a command's peak memory would start at that of this process
+            list(pool.map(write_samples, (samples, shorter), [args.problems] * 2, (args.chars, args.chars // 4)))
         print(f"{args.problems} problems, 32 samples each, {samples.stat().st_size / 1e6:.0f} MB")
         for name, command in COMMANDS.items():
+            less_mib = measure(_arguments(command, shorter))[1]
             ours, plain = [], []
             for _ in range(args.rounds):
                 plain.append(measure(["-c", PLAIN, str(samples)])[0])
                 took_s, memory_mib = measure(_arguments(command, samples))
                 ours.append(took_s)
-            less_mib = measure(_arguments(command, shorter))[1]
             print(
                 f"{name}: {min(ours) / min(plain):.1f} times the script's {min(plain):.1f} s; {memory_mib:.0f} MiB, "
                 f"and {less_mib:.0f} MiB with the shorter texts"
@@ -88,7 +89,7 @@ def write_samples(path: Path, num_problems: int, num_chars: int) -> None:
 
 def measure(arguments: Sequence[str]) -> tuple[float, float]:
     """Processor seconds and peak memory in MiB of a Python process."""
-    process = subprocess.Popen([sys.executable, *arguments], stdout=subprocess.DEVNULL)
+    process = subprocess.Popen([sys.executable, *arguments], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     _, status, usage = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
     if process.returncode:

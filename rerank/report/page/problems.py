@@ -15,8 +15,8 @@ from quorum.types import Candidate
 MAX_SAMPLES = 64  # listed per problem; its answers and votes count all samples
 MAX_TYPESET_CHARS = 4_000_000  # of solutions with formulas and marked calculations, which take seconds per million
 LONG = 6_000  # characters of a solution, above which only its end is typeset, and only for the most frequent answers
-TYPESET_END = 1_500
-NUM_TYPESET_ANSWERS = 3
+TYPESET_END = 800
+NUM_TYPESET_ANSWERS = 2
 MAX_LISTED_SAMPLES = 200_000  # on the page, about 25 bytes each plus their texts
 
 
