@@ -89,7 +89,7 @@ def main() -> None:
         print_guesses(problems)
         return
     print("| rewrite | should be | cases | Quorum: equal | compared | Quorum | Math-Verify |\n" + "| --- " * 7 + "|")
-    seconds = {accepts: 0.0, math_verify_accepts: 0.0}
+    seconds: dict[Callable[[Case], bool], float] = {accepts: 0.0, math_verify_accepts: 0.0}
 
     def timed(grader: Callable[[Case], bool], compared: list[Case]) -> str:
         start = time.process_time()

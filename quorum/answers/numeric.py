@@ -179,7 +179,7 @@ def _variable(name: str, number: int) -> Value:
         if number < 3:
             return acb((arb(1) / 8 + size * 3 / 4, 1 + 4 * size, -(1 + 2 * size))[number])
         value = _SCALES[(number - 3) % len(_SCALES)] * (1 + 9 * size) * (-1 if digest[8] % 2 else 1)
-        return fmpq(value.floor().unique_fmpz()) if step >= 0 and step % 3 else acb(value)
+        return fmpq(value.floor().unique_fmpz() or 0) if step >= 0 and step % 3 else acb(value)
 
 
 def _oracle(name: str, arguments: tuple[Node, ...], point: Point) -> acb:
