@@ -166,7 +166,7 @@ def test_reads_nothing_before_the_first_row_is_asked_for(name: str, tmp_path: Pa
 def test_an_unknown_format_is_described_by_its_columns(tmp_path: Path) -> None:
     file = tmp_path / "rows.jsonl"
     file.write_text('{"colour": "red", "size": 3}\n')
-    message = r"Columns: colour, size. If `colour` does, add --field generation=colour\."
+    message = r"Columns: colour, size\. Add a column `generation`\."
     with pytest.raises(RowError, match=message) as caught:
         list(read_rows([file]))
     assert (caught.value.path, caught.value.line) == (file, 1)

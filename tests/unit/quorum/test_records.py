@@ -10,6 +10,7 @@ from datasets import Dataset, DatasetDict
 from pandas import DataFrame, read_json
 
 import quorum
+from quorum.api.sample_data import grade_samples
 from quorum.samples import read_records
 
 QUESTIONS = {"What is 2 + 3?": 5, "What is 2 + 4?": 6, "What is half of 3?": 1.5}
@@ -115,11 +116,11 @@ def test_missing_values_are_none() -> None:
     [
         (
             DataFrame({"problem": ["?"], "solution": ["5"], "answer": ["5"]}),
-            r"no column is known to hold the model's solutions\. Columns: problem, solution, answer\. If `solution` "
-            "does, add --field generation=solution",
+            r"no column is known to hold the model's solutions\. Columns: problem, solution, answer\. (?s:.*)"
+            "add --field generation=solution",
         ),
         ([{"problem": "?", "response": "5"}], "no column is known to hold the expected answers"),
-        ([{"response": "5", "answer": "5"}], "no column is known to hold the problems"),
+        ([{"q": "?", "response": "5", "answer": "5"}], "hold the problems(?s:.*)add --field problem=q"),
         (DatasetDict({"test": Dataset.from_list(ROWS)}), r"one split of a DatasetDict: data\['test'\]"),
         ([5], "must be a path, a list of dicts, a pandas DataFrame or a Dataset; got a list of int"),
         (DataFrame(ROWS).head(0), "the data is empty"),
@@ -135,3 +136,9 @@ def test_errors(data: Any, message: str) -> None:
 def test_a_path_to_nothing() -> None:
     with pytest.raises(quorum.InputError, match=r"nowhere\.jsonl"):
         quorum.report(Path("nowhere.jsonl"))
+
+
+def test_rows_without_problems_count_as_one_each() -> None:
+    samples = grade_samples([{"response": "5", "answer": "5"}, {"response": "6", "answer": "7"}])
+    assert len(samples.graded.problems) == 2
+    assert "each row counts as a problem of its own" in samples.counts.notes[0]
