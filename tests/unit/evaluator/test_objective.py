@@ -74,11 +74,14 @@ def assert_alike(one: tuple[float, Tensor], other: tuple[float, Tensor]) -> None
 
 
 @pytest.mark.parametrize("loss", LOSSES, ids=lambda loss: "+".join(loss))
-def test_split_problems_give_the_loss_and_gradient_of_whole_ones(loss: dict[str, Any]) -> None:
+def test_split_problems_give_the_loss_and_gradient_of_whole_ones(
+    loss: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The last problem has only incorrect candidates."""
+    monkeypatch.setattr("quorum.training.session.Session.dtype", torch.float64)  # of the attention masks
     groups = [*GROUPS[:2], replace(GROUPS[2], candidates=GROUPS[2].candidates[1:], reference=None)]
     tokenizer = tiny_tokenizer()
-    model = tiny_model("llama", tokenizer)
+    model = tiny_model("llama", tokenizer).double()  # in fp32, products of different shapes round differently
     whole = loss_and_gradient(model, tokenizer, loss, groups)
     for batch in ({"micro_tokens": 1}, {"micro_tokens": 300}, {"micro_tokens": 700, "merge": False}):
         assert_alike(whole, loss_and_gradient(model, tokenizer, loss, groups, **batch))
