@@ -310,7 +310,7 @@ def test_every_problem_has_the_same_metrics(tmp_path: Path) -> None:
     assert main(["report", str(rows), "-o", str(tmp_path / "out"), "--quiet"]) == 0
     lines = [json.loads(line) for line in (tmp_path / "out" / "per_problem.jsonl").read_text().splitlines()]
     assert lines[0]["selections"].keys() == lines[1]["selections"].keys()
-    assert lines[1]["selections"]["w.rr"]["answer"] is None
+    assert lines[1]["selections"]["w.rr"]["answer"] == "1"  # without scores, the vote chooses
 
 
 def test_reports_on_grades_from_another_tool(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -328,9 +328,9 @@ def test_reports_on_grades_from_another_tool(tmp_path: Path, capsys: pytest.Capt
 def test_refuses_rows_without_a_generation(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     rows = tmp_path / "rows.jsonl"
     row = {"id": "a", "sample": 0, "expected_answer": "1"}
-    rows.write_text(json.dumps({**row, "response": "1", "reward_model_score": 0.9}) + "\n")
+    rows.write_text(json.dumps({**row, "length": 7, "reward_model_score": 0.9}) + "\n")
     assert main(["report", str(rows), "-o", str(tmp_path / "out")]) == 2
-    assert "rows.jsonl:1: no `generation` or `predicted_answer`; the row has response" in capsys.readouterr().err
+    assert "rows.jsonl:1: no `generation` or `predicted_answer`; the row has length" in capsys.readouterr().err
     assert main(["rerank", str(rows)]) == 0
     assert "without a solution and without an answer" in capsys.readouterr().err
     rows.write_text(rows.read_text() + json.dumps({**row, "sample": 1, "generation": "#### 1"}) + "\n")
