@@ -30,4 +30,4 @@ run:
   save_precision: bf16
   checkpoint_every: 100
   log_every: 20
-demonstration: "A demonstration model of 3 million parameters for sums, percentages, prices and short word problems. It can't solve other kinds of problems."
+demonstration: "A demonstration model of a few million parameters for sums, percentages, prices and short word problems. It can't solve other kinds of problems."

@@ -12,4 +12,4 @@ batch: {tokens: 2048}
 length: {skip_too_long: true}
 optimizer: {algorithm: muon, lr: 0.001, schedule: linear, warmup_steps: 20, weight_decay: 0.02}
 run: {epochs: 2, precision: fp32, save_precision: bf16, checkpoint_every: 200, log_every: 10}
-demonstration: "A demonstration model of 4 million parameters for sums, percentages, prices and short word problems. It can't solve other kinds of problems."
+demonstration: "A demonstration model of a few million parameters for sums, percentages, prices and short word problems. It can't solve other kinds of problems."
