@@ -1,4 +1,4 @@
-# The last training of the evaluator for stories that ships with Quorum. Its added layers learn on which line the
+# The last training of the verdict evaluator for the embedded stories. Its added layers learn on which line the
 # generator's samples go wrong, which makes the scores of different problems comparable. Run by recipes/embedded.sh.
 model: {from: verdict/model}
 added_layers: 2

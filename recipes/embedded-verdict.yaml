@@ -1,4 +1,4 @@
-# The evaluator for stories that ships with Quorum: two new layers on a frozen model that has read correct solutions
+# A verdict evaluator for the embedded stories: two new layers on a frozen model that has read correct solutions
 # (embedded-evaluator.yaml). Run by recipes/embedded.sh, which also makes the data.
 model: {from: evaluator/model}
 added_layers: 2

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Train and test the models in quorum/embedded from scratch: a generator and an evaluator for stories, and two that start
-# from them for everyday questions. If interrupted, run it again to resume. The evaluator for stories ends up in
-# `steps/model`.
+# from them for everyday questions. If interrupted, run it again to resume. It also trains a verdict evaluator for
+# stories, `steps/model`, which does not ship because the likelihood gains more.
 #   recipes/embedded.sh FOLDER
 set -euo pipefail
 here=$(realpath "$(dirname "$0")")
@@ -11,7 +11,7 @@ train() { quorum train ssft --config "$here/embedded-$1.yaml" -o "$1"; }
 phrases() { python -m quorum.lab.arith.phrases "$@"; }
 
 # The generator for stories learns one half of their templates, the evaluator both. It first reads correct solutions;
-# then two layers on top of it learn the verdict. The evaluator for everyday questions scores by likelihood.
+# then two layers on top of it learn the verdict.
 data arith generator-train.jsonl --part 1/2 --seed 1 --limit 100000
 data arith validation.jsonl --split validation --seed 1 --limit 500
 data arith evaluator-train.jsonl --part 2/2 --seed 2 --limit 100000
@@ -43,8 +43,9 @@ measure() {
   sample "$1generator" "$1calibration.jsonl" --n 32 --seed 13
   quorum calibrate "$1calibration-samples.jsonl" --evaluator "$2/model" --method isotonic
   sample "$1generator" "$1test.jsonl" --n 16 --seed 14
-  quorum score "$1test-samples.jsonl" --evaluator "$2/model" -o "$1test-scored.jsonl"
-  quorum report "$1test-scored.jsonl" -o "$1report"
+  quorum score "$1test-samples.jsonl" --evaluator "$2/model" -o "$2-scored.jsonl"
+  quorum report "$2-scored.jsonl" -o "$2-report"
 }
+measure "" evaluator
 measure "" steps
 measure everyday- everyday-evaluator

@@ -307,7 +307,7 @@ class EmbeddedEvaluators:
         return sum(evaluator.num_tokens for evaluator in self._evaluators)
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
-        """On unknown kinds of problems a verdict is arbitrary, so they go to the likelihood, which is low there."""
+        """On unknown kinds of problems a verdict is arbitrary, so they go to a likelihood, which is low there."""
         place = most_familiar(problem, self._phrases)
         is_known = familiar.is_familiar(problem, self._phrases[place])
         return self._evaluators[place if is_known else -1].score(problem, solutions)

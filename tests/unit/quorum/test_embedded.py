@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from quorum.embedded.engines import EmbeddedEvaluator, EmbeddedGenerator, EmbeddedGenerators, LikelihoodEvaluator, draw
-from quorum.evaluator.scoring import Scorer
+from quorum.evaluator.scoring import LikelihoodModel, Reader, VerdictModel
 from quorum.loading.models import EMBEDDED_MODELS
 from quorum.models import Request, SamplingParams
 from quorum.models.loading import load_model
@@ -74,15 +74,14 @@ def test_draws_only_likely_tokens() -> None:
     assert share_of_tokens(SamplingParams(temperature=0)) == [0, 1, 0, 0]
 
 
-@pytest.mark.parametrize(
-    ("name", "kind"), [("evaluator", EmbeddedEvaluator), ("everyday-evaluator", LikelihoodEvaluator)]
-)
-def test_scores_like_transformers(name: str, kind: type[EmbeddedEvaluator]) -> None:
-    folder = EMBEDDED_MODELS / name
+@pytest.mark.parametrize("kind", [EmbeddedEvaluator, LikelihoodEvaluator])
+def test_scores_like_transformers(kind: type[EmbeddedEvaluator]) -> None:
+    folder = EMBEDDED_MODELS / "evaluator"
     right = "3 * 12 = 36\n36 - 5 = 31\n#### 31"
     solutions = ["7" * 768, right, right.replace("31", "32"), "3 + 12 = 15\n#### 15", ""]
-    scorer = Scorer.from_pretrained(str(folder), device="cpu", calibrated=False)
-    too_long, *expected = scorer.score(PROBLEM, solutions)
+    loaded = load_model(str(folder), device="cpu", dtype="fp32")
+    reference = LikelihoodModel if kind is LikelihoodEvaluator else VerdictModel
+    too_long, *expected = reference(Reader(loaded.model), loaded.tokenizer).scores(PROBLEM, solutions)
     prompt = VerdictPrompt.from_card(read_card(folder))
     first, *scores = kind(folder, prompt=prompt).score(PROBLEM, solutions)
     assert first is too_long is None
