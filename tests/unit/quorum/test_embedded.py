@@ -81,8 +81,8 @@ def test_scores_like_transformers(kind: type[EmbeddedEvaluator]) -> None:
     solutions = ["7" * 768, right, right.replace("31", "32"), "3 + 12 = 15\n#### 15", ""]
     loaded = load_model(str(folder), device="cpu", dtype="fp32")
     reference = LikelihoodModel if kind is LikelihoodEvaluator else VerdictModel
-    too_long, *expected = reference(Reader(loaded.model), loaded.tokenizer).scores(PROBLEM, solutions)
     prompt = VerdictPrompt.from_card(read_card(folder))
+    too_long, *expected = reference(Reader(loaded.model), loaded.tokenizer, prompt=prompt).scores(PROBLEM, solutions)
     first, *scores = kind(folder, prompt=prompt).score(PROBLEM, solutions)
     assert first is too_long is None
     assert scores == pytest.approx(expected, rel=1e-3)
