@@ -6,7 +6,8 @@
 `savings` runs the planner on each set. Adaptive-Consistency (arXiv:2305.11860) and the smaller vote get the tokens of
 the planner's pick, by interpolation between their thresholds and sizes.
 
-`live` lets the solver draw the same samples from a server that streams them at a set speed.
+`live` lets the solver draw the same samples from a server that streams them at a set speed. Its times are only
+right on a machine that is otherwise idle.
 """
 
 import sys
@@ -55,9 +56,9 @@ THRESHOLDS = (0.7, 0.8, 0.9, 0.95, 0.98, 0.995)  # of Adaptive-Consistency
 NUM_ORDERS = 12
 RACE = "race:3:8"
 LIVE_SETS = ("aime_hmmt_qwen3_4b_k128", "math100_r1_llama8b_k32_long")
-LIVE_PROBLEMS, LIVE_SAMPLES = 20, 32
+LIVE_PROBLEMS, LIVE_SAMPLES = 12, 32
 STAGGER_S = 4.0  # between the starts of two problems, so that they do not wait for the processor
-SAMPLE_S, TICK_S = 25.0, 1.0  # for a sample of average length, and between its pieces
+SAMPLE_S, TICK_S = 6.0, 0.3  # for a sample of average length, and between its pieces
 
 
 def read(name: str, *, page_bytes: int = 0) -> Sequence[GradedProblem]:
@@ -129,13 +130,10 @@ def live_table() -> Iterator[str]:
     yield "| --- | --- | ---: | ---: | ---: | ---: |"
     for name in LIVE_SETS:
         problems = read(name, page_bytes=2**28)
-        runs = ((RACE, None), (RACE, train(problems[LIVE_PROBLEMS:])), ("budget:0.05", None))
-        with ThreadPoolExecutor(len(runs)) as threads:  # they mostly wait
-            results = [threads.submit(live_run, problems[:LIVE_PROBLEMS], *run) for run in runs]
-            for (stop, reranker), result in zip(runs, results, strict=True):
-                *ratios, same = result.result()
-                rule = f"`{stop}`{' with a reranker' * (reranker is not None)}"
-                yield f"| {SETS[name]} | {rule} | {' | '.join(f'{ratio:.2f}' for ratio in ratios)} | {same:.0%} |"
+        for stop, reranker in ((RACE, None), (RACE, train(problems[LIVE_PROBLEMS:])), ("budget:0.05", None)):
+            *ratios, same = live_run(problems[:LIVE_PROBLEMS], stop, reranker)
+            rule = f"`{stop}`{' with a reranker' * (reranker is not None)}"
+            yield f"| {SETS[name]} | {rule} | {' | '.join(f'{ratio:.2f}' for ratio in ratios)} | {same:.0%} |"
 
 
 def live_run(problems: Sequence[GradedProblem], stop: str, reranker: Reranker | None) -> list[float]:
