@@ -13,8 +13,9 @@ install: $(STAMP)  ## install everything into .venv
 bench: $(STAMP)  ## compare speed with other tools, and write the table in docs/benchmarks.md
 	$(VENV)/bin/python -m quorum.lab.benchmarks
 
-results: $(STAMP)  ## compare ways to choose an answer on real samples: the tables in docs/results.md
+results: $(STAMP)  ## download public samples, and print the tables about them in docs/results.md
 	$(VENV)/bin/python -m quorum.lab.studies.rerankers
+	$(VENV)/bin/python -m quorum.lab.studies.race savings
 	$(VENV)/bin/python -m quorum.lab.studies.results
 
 SCALE ?= full
