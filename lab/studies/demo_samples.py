@@ -7,7 +7,7 @@
     python -m quorum.lab.studies.demo_samples probe/scored.jsonl -o quorum/embedded/demo_samples.jsonl.gz
 
 Sampling takes two hours on two processor cores, and minutes on a GPU. The shipped samples are from a copy of the model
-with 4-bit weights. They solve problems 0 to 135 and 160 to 223. The probe was trained in two parts (docs/results.md).
+with 4-bit weights. They solve problems 0 to 135 and 160 to 223.
 """
 
 import argparse

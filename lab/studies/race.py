@@ -1,6 +1,6 @@
 """What races save on samples of recent models, and whether live runs agree with their replay.
 
-    python -m quorum.lab.studies.race savings    # a table of docs/planning.md; a few minutes
+    python -m quorum.lab.studies.race savings    # a table of docs/results.md; a few minutes
     python -m quorum.lab.studies.race live
 
 `savings` runs the planner on each set. Adaptive-Consistency (arXiv:2305.11860) and the smaller vote get the tokens of

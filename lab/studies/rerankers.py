@@ -1,4 +1,4 @@
-"""Measure rerankers on held-out problems, and print the tables of docs/reranker.md.
+"""Measure rerankers on held-out problems, and print the tables of docs/results.md.
 
     python -m quorum.lab.studies.rerankers [gains] [calibration] [few] [scores]
 

@@ -19,7 +19,7 @@ from quorum.reranking.grading import GradedProblem, grade_rows
 from quorum.reranking.learned.reading import answer_value
 from quorum.samples.rows import Row
 
-GROUPS = {  # measured in docs/reranker.md
+GROUPS = {  # measured by `rerankers.py`
     "ten open models of 2 to 10 billion parameters": (
         "Meta-Llama-3-8B-Instruct", "Meta-Llama-3.1-8B-Instruct", "Phi-3-mini-4k-instruct", "Phi-3.5-mini-instruct",
         "Qwen2-7B-Instruct", "Qwen2.5-3B-Instruct", "Qwen2.5-7B-Instruct", "Yi-1.5-9B-Chat", "gemma-2-2b-it",
