@@ -79,6 +79,9 @@ def test_a_dry_run_on_eight_gpus(name: str, cache: Path, capsys: pytest.CaptureF
             write_samples(Path(file), 24, start=1000 * (number + 1))
         else:
             write_problems(Path(file), 120)
+    if fields.get("loss", {}).get("steps"):  # step labels come from the solutions of the sampled problems
+        sampled = (Path(file).with_suffix(".problems").read_text() for file in fields["data"]["paths"])
+        Path(fields["data"]["references"]).write_text("".join(sampled))
     settings: dict[str, Any] = {"chat": False} if fields.get("chat") else {}
     if "target_modules" in (fields.get("lora") or {}):  # it names layers that the stand-in lacks
         settings["lora"] = {}
