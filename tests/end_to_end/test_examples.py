@@ -153,6 +153,13 @@ def test_settings_are_accepted(page: str, source: str) -> None:
     assert len(refusals) < len(kinds), "\n".join(refusals)
 
 
+def test_the_readme_shows_the_real_answer(capsys: pytest.CaptureFixture[str]) -> None:
+    ((_, shown, _),) = blocks("README.md", "jsonc")
+    (question,) = re.findall(r'"question": "(.+?)"', PAGES["README.md"])
+    assert main(["solve", question, "--json"]) == 0
+    assert json.loads(shown).items() <= json.loads(capsys.readouterr().out).items()
+
+
 @pytest.mark.parametrize("page", pages_with("json"))
 def test_json_is_valid(page: str) -> None:
     assert all(json.loads(line) for _, source, _ in blocks(page, "json") for line in source.splitlines())
