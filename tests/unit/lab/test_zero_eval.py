@@ -32,10 +32,10 @@ def test_only_whole_numbers_vote(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             {"id": i, "problem": "What is 2 + 2?", "answer": "4", "output": [f"\\boxed{{{answer}}}"]} for i in (0, 1)
         ]
         (folder / f"{model}.json").write_text(json.dumps(rows))
-    monkeypatch.setenv("ZERO_EVAL", str(tmp_path))
+    monkeypatch.setattr(zero_eval, "files_of", lambda _, pattern: sorted(tmp_path.glob(pattern)))
     monkeypatch.setattr(zero_eval, "BY_ACCURACY", ("a", "b", "c"))
     monkeypatch.setattr(zero_eval, "GROUPS", {"others": ("d",)})
-    (problem,) = graded_group(("a", "b", "c"), 0)
+    problem, _ = graded_group(("a", "b", "c"))
     assert problem.labels == (None, 0, None)
     assert problem.correct == 0
     zero_eval._graded.cache_clear()
