@@ -19,6 +19,7 @@ PHRASES, LIMITS = "phrases.txt.gz", "limits.txt.gz"  # in the folder of the gene
 MAX_NEW_SHARE = 0.1  # of phrases that no question of the training data has
 SHORT = 11  # words, with the marks of start and end
 SLACK = 1.2  # a number may be this many times as large as the largest one in its phrase
+SMALL = 99  # numbers up to this one pass in any phrase, since the largest one seen in a rare phrase says little
 OPEN = "~"  # a word that is in no phrase: a name, or a thing that is counted
 _WORD = re.compile(r"\^\d+|\d+(?:,\d{3})*(?:\.\d+)?|[^\W\d_]+(?:['’][^\W\d_]+)?|[^\w\s]")
 _NUMBERS = frozenset(
@@ -99,7 +100,8 @@ def is_familiar(question: str, known: frozenset[Phrase]) -> bool:
 def too_large(question: str, known: frozenset[Phrase], limits: Mapping[Phrase, float]) -> float | None:
     """The first number of a question that exceeds what the model learned in its phrase; None if there is none."""
     largest = max(limits.values())
-    return next((n for phrase, n in numbers_in(question, known) if n > SLACK * limits.get(phrase, largest)), None)
+    found = numbers_in(question, known)
+    return next((n for phrase, n in found if n > max(SMALL, SLACK * limits.get(phrase, largest))), None)
 
 
 def miscalculation(solution: str) -> str | None:
