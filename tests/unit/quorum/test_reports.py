@@ -73,7 +73,7 @@ def test_plan(tmp_path: Path) -> None:
     assert plan.chosen.name in str(plan)
     assert "<svg" in plan._repr_html_()
     plan.save(tmp_path)
-    assert sorted(path.name for path in tmp_path.iterdir()) == ["frontier.svg", "plan.json", "plan.md"]
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["frontier.svg", "plan.json", "plan.md", "serve.yaml"]
 
 
 def test_html_has_the_findings_and_the_table(report: SampleReport) -> None:
