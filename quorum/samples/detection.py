@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.errors import IN_MEMORY, InputError, RowError, unknown
-from quorum.samples.columns import NAMES, column_named
+from quorum.samples.columns import LISTED, NAMES, column_named
 from quorum.samples.importers import named, tool_of
 from quorum.samples.importers.table import Layout
 from quorum.samples.inference import readings
@@ -181,11 +181,14 @@ class Detector:
         outer = [name for name, part in value.items() if not isinstance(part, list | dict)]
         if options.records is None and all(column_named(NAMES[name], outer) for name in ("problem", "expected_answer")):
             return None
-        needs = [{"generation", "predicted_answer"}, {"problem"} if column_named(NAMES["problem"], outer) else set()]
+        is_problem = column_named(NAMES["problem"], outer) or (
+            column_named(NAMES["id"], outer) and column_named(LISTED, value)
+        )
+        needs = [{"generation", "predicted_answer"}, {"problem"} if is_problem else set()]
         graded = [{"expected_answer", "symbolic_correct"}]
         tables = (
             fitting_tables(value, lambda records: _has_columns(records, given, [*needs, *graded]))
-            or fitting_tables(value, lambda records: _can_be_graded(records, given))
+            or fitting_tables(value, lambda records: not is_problem and _can_be_graded(records, given))
             or fitting_tables(value, lambda records: _has_columns(records, given, needs))
         )
         together = joining_place(value, tables) if len(tables) > 1 else None
