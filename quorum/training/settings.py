@@ -87,11 +87,6 @@ class LoraSection(Section):
 class OptimizerSection(Section):
     """The optimizer, with a learning rate schedule and gradient clipping."""
 
-    algorithm: Literal["adamw", "muon"] = Field(
-        default="adamw",
-        description="muon orthogonalizes the updates of matrices inside the layers; with DeepSpeed, which flattens "
-        "them, AdamW is used",
-    )
     lr: PositiveFloat = Field(default=1e-4, description="peak learning rate")
     schedule: Schedule = Field(
         default="cosine", description="learning rate after the warmup: cosine, linear or constant"
@@ -102,6 +97,11 @@ class OptimizerSection(Section):
     eps: PositiveFloat = Field(default=1e-8, description="AdamW epsilon")
     weight_decay: float = Field(default=0.1, ge=0.0, description="weight decay of matrices; vectors have none")
     clip: PositiveFloat | None = Field(default=1.0, description="maximum gradient norm; null turns clipping off")
+    algorithm: Literal["adamw", "muon"] = Field(
+        default="adamw",
+        description="muon orthogonalizes the updates of matrices inside the layers; with DeepSpeed, which flattens "
+        "them, AdamW is used",
+    )
 
 
 class BatchSection(Section):
