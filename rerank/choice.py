@@ -18,6 +18,7 @@ from quorum.reranking.strategies import (
     largest_clusters,
 )
 from quorum.reranking.strategy_selector import StrategySelector
+from quorum.seeds import random_order
 from quorum.types import Candidate
 
 if TYPE_CHECKING:
@@ -146,9 +147,11 @@ def graded_set(problem: "GradedProblem", *, seed: int, without: Collection[int] 
     """The candidates of a problem in a file, without some samples unless that leaves none."""
     order = tie_order(seed, problem.problem.text, fallback=problem.problem.id)
     if not without or all(candidate.sample in without for candidate in problem.candidates):
-        return candidate_set(problem.problem.text, problem.candidates, problem.labels, order=order)
-    kept = [candidate for candidate in problem.candidates if candidate.sample not in without]
-    return candidate_set(problem.problem.text, kept, [problem.label_of[c.sample] for c in kept], order=order)
+        samples = candidate_set(problem.problem.text, problem.candidates, problem.labels, order=order)
+    else:
+        kept = [candidate for candidate in problem.candidates if candidate.sample not in without]
+        samples = candidate_set(problem.problem.text, kept, [problem.label_of[c.sample] for c in kept], order=order)
+    return replace(samples, order_by_id=random_order(seed, problem.problem.id))
 
 
 def strategy_names(problems: "Sequence[GradedProblem]") -> list[str]:

@@ -136,8 +136,11 @@ class StrategySelector(Selector):
         return None
 
     def _select(self, samples: CandidateSet) -> Selection | None:
+        order = samples.order_by_id if self.strategy.rank_by == "max" else None
         first = samples.candidates[0].sample
-        return choose(self.name, samples.clusters, first_sample=first, order=samples.order, k=self.k, top_n=self.top_n)
+        return choose(
+            self.name, samples.clusters, first_sample=first, order=order or samples.order, k=self.k, top_n=self.top_n
+        )
 
     def _calibration(self, num_samples: int | None) -> Calibration | None:
         holds = self.calibrations is not None and num_samples is not None and num_samples == self.num_samples

@@ -108,7 +108,7 @@ def miscalculation(solution: str) -> str | None:
     """The first false calculation of a solution, such as `100 / 4 = 20`; None if there is none."""
     for found in _CALCULATION.finditer(solution):
         left, right, result = (Fraction(found[group]) for group in (1, 3, 4))
-        if (found[2], right) == ("/", 0) or _OPERATIONS[found[2]](left, right) != result:
+        if (found[2] == "/" and right == 0) or _OPERATIONS[found[2]](left, right) != result:
             return found[0]
     return None
 

@@ -134,7 +134,7 @@ def _death(process: BaseProcess) -> QuorumError:
 
 def _new_store(host: str) -> Any:
     """Where the ranks of one training find each other, on a free port."""
-    from torch.distributed import TCPStore
+    from torch.distributed import TCPStore  # type: ignore[attr-defined]  # public, but missing from __all__
 
     listening = socket.create_server((host, 0))
     port = listening.getsockname()[1]
@@ -143,7 +143,7 @@ def _new_store(host: str) -> Any:
 
 @cache
 def _launcher_store() -> Any:
-    from torch import distributed
+    from torch.distributed import PrefixStore, rendezvous  # type: ignore[attr-defined]  # as above
 
-    store, _, _ = next(distributed.rendezvous("env://", timeout=MAX_WAIT))
-    return distributed.PrefixStore(f"quorum/{os.environ.get('TORCHELASTIC_RESTART_COUNT', 0)}", store)
+    store, _, _ = next(rendezvous("env://", timeout=MAX_WAIT))
+    return PrefixStore(f"quorum/{os.environ.get('TORCHELASTIC_RESTART_COUNT', 0)}", store)

@@ -31,7 +31,7 @@ class FakeTensor(Tensor):
     Whatever is computed from it is fake too. It reads as 0, and writing it into a real tensor does nothing.
     """
 
-    __torch_function__ = torch._C._disabled_torch_function_impl
+    __torch_function__ = torch._C._disabled_torch_function_impl  # type: ignore[assignment]
 
     @classmethod
     def like(cls, tensor: Tensor, dtype: torch.dtype) -> Tensor:
@@ -50,7 +50,7 @@ class FakeTensor(Tensor):
         if isinstance(result, list) and len(func._schema.returns) > 1:
             result = tuple(result)
         if func.is_view or func._schema.is_mutable:
-            return return_and_correct_aliasing(func, args, kwargs, result)
+            return return_and_correct_aliasing(func, args, kwargs, result)  # type: ignore[no-untyped-call]
         return result
 
     def __repr__(self) -> str:  # type: ignore[override]

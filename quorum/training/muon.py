@@ -34,13 +34,13 @@ class Muon(torch.optim.AdamW):
     """AdamW, except in groups with `is_orthogonal`, which keep only its first moment."""
 
     @torch.no_grad()
-    def step(self, closure: Any = None) -> None:
+    def step(self, closure: Any = None) -> Any:
         for group in self.param_groups:
             for weight in group["params"] if group["is_orthogonal"] else ():
                 if weight.grad is not None:
                     self._update(weight, weight.grad, group)
                     weight.grad = None  # so that AdamW skips it
-        super().step()  # type: ignore[no-untyped-call]
+        super().step()
 
     def _update(self, weight: Tensor, gradient: Tensor, group: dict[str, Any]) -> None:
         beta, state = group["betas"][0], self.state[weight]

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-import yaml
+import yaml  # type: ignore[import-untyped]  # ships no types
 
 from quorum.reranking.planning.plans import Plan
 from quorum.reranking.strategies import STRATEGIES
@@ -44,7 +44,7 @@ def serve_yaml(plan: Plan, source: Source) -> str:
     if source.sampling:
         settings["sampling"] = dict(source.sampling)
     head = f"# The plan {plan.name}, from `quorum plan`. Use it with --config in `quorum serve` or `quorum solve`.\n"
-    return head + yaml.safe_dump(settings, sort_keys=False, allow_unicode=True)
+    return head + str(yaml.safe_dump(settings, sort_keys=False, allow_unicode=True))
 
 
 def missing(plan: Plan, source: Source) -> list[str]:
