@@ -6,7 +6,7 @@ from typing import Literal, Self
 from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
 
 from quorum.config import Section
-from quorum.training.settings import MICRO_TOKENS, OptimizerSection, Schedule, TrainingRecipe
+from quorum.training.settings import OptimizerSection, Schedule, TrainingRecipe
 from quorum.types import Solutions
 
 Objective = Literal["mle", "mle-aug", "mml", "beta-mml"]
@@ -63,10 +63,10 @@ class ProblemBatchSection(Section):
     """Number of problems per step and tokens per forward pass."""
 
     problems: PositiveInt = Field(default=32, description="problems per step over all processes")
-    micro_tokens: PositiveInt | None = Field(
-        default=None,
-        description=f"maximum number of tokens per forward pass; {MICRO_TOKENS:,} if unset. With mml and beta-mml, the "
-        "solutions of a problem stay in one pass",
+    micro_tokens: PositiveInt = Field(
+        default=16_384,
+        description="maximum number of tokens per forward pass; with mml and beta-mml, the solutions of a problem stay "
+        "in one pass",
     )
 
 

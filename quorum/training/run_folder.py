@@ -161,13 +161,21 @@ def open_run(folder: RunFolder, recipe: BaseModel, *, overwrite: bool) -> Iterat
                 _check_recipe(folder, recipe)
                 _check_data(folder, recipe)
             else:
-                write_recipe(recipe, folder.recipe)
+                write_recipe(_with_precision(recipe, process), folder.recipe)
                 write_record(folder.data, _data_hashes(recipe.model_dump()), ensure_ascii=True)
         process.wait_for_all()
         if folder.model.exists():
             process.say(f"{folder.model} already exists. Use --overwrite to train it again.")
         started_with = _recipe_of(folder, recipe).get("run", {}) if folder.checkpoints.exists() else {}
         yield replace(process, precision=started_with.get("precision") or process.precision)
+
+
+def _with_precision(recipe: BaseModel, process: Process) -> BaseModel:
+    """The recipe with the precision that the run starts in, which it keeps when it resumes."""
+    run = getattr(recipe, "run", None)
+    if run is None or run.precision is not None:
+        return recipe
+    return recipe.model_copy(update={"run": run.model_copy(update={"precision": process.precision})})
 
 
 def _remove_run(folder: RunFolder) -> None:
@@ -196,7 +204,8 @@ def _recipe_of(folder: RunFolder, recipe: BaseModel) -> dict[str, Any]:
 
 def _check_recipe(folder: RunFolder, recipe: BaseModel) -> None:
     old, new = _recipe_of(folder, recipe), resolved(recipe)
-    unset = [f"run.{name}" for name in ("precision", "save_precision") if new.get("run", {}).get(name) is None]
+    run = getattr(recipe, "run", None)
+    unset = [f"run.{name}" for name in ("precision", "save_precision") if getattr(run, name, None) is None]
     changed = differences(*(_located(_without(each, [*MEMORY_SETTINGS, *unset])) for each in (old, new)))
     if changed:
         raise InputError(

@@ -3,9 +3,10 @@
 from pathlib import Path
 from typing import Any, Literal, Self
 
-from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
+from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, field_serializer, model_validator
 
 from quorum.config import Section
+from quorum.runs.gpus import visible_gpus
 
 Precision = Literal["fp32", "bf16"]
 Schedule = Literal["cosine", "linear", "constant"]
@@ -146,6 +147,15 @@ class RunSection(Section):
         default=None,
         description="DeepSpeed configuration, inline or as a JSON file; if unset, ZeRO stage 2 for several processes",
     )
+
+    @field_serializer("precision", "save_precision", when_used="json")
+    def _written_precision(self, value: Precision | None) -> Precision:
+        """A recipe that is written down names what the defaults are on this machine."""
+        return value or ((self.precision or "bf16") if visible_gpus() else "fp32")
+
+    @field_serializer("gradient_checkpointing", when_used="json")
+    def _written_checkpointing(self, value: bool | None) -> bool:
+        return bool(visible_gpus()) if value is None else value
 
     @model_validator(mode="after")
     def _check(self) -> Self:
