@@ -288,7 +288,7 @@ def test_a_source_without_a_digest_says_so(facts: dict[str, Any]) -> None:
 @pytest.mark.parametrize(("limit", "num_listed"), [(1, 1), (5, 2), (6, 3), (7, 3)])
 def test_the_list_has_a_limit_and_names_it(limit: int, num_listed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Three problems of two samples; the first one is always there."""
-    monkeypatch.setattr("quorum.reranking.report.page.document.MAX_LISTED_SAMPLES", limit)
+    monkeypatch.setattr("quorum.reranking.report.page.problems.MAX_LISTED_SAMPLES", limit)
     rows = [Row(id=f"p{i}", sample=s, expected_answer="1", predicted_answer="1") for i in range(3) for s in range(2)]
     page = render(grade_rows(rows, workers=1))
     data = json.loads(_Page(page).raw["script"][0])
