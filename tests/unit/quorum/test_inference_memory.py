@@ -7,7 +7,6 @@ import json
 
 import pytest
 import torch
-from torch._subclasses.fake_tensor import FakeTensor
 from transformers import AutoConfig, AutoModelForSequenceClassification
 
 from quorum.cli import main
@@ -17,7 +16,8 @@ from quorum.loading.serving import NamedModels
 from quorum.models import loading
 from quorum.models.options import GeneratorOptions
 from quorum.runs.shards import ShardedFile
-from quorum.training.fake_engine import FakeEngine, FakeValues, TensorCounter
+from quorum.training.fake_engine import FakeEngine
+from quorum.training.fake_tensors import FakeTensor, TensorCounter
 from tests.tiny_models import tiny_tokenizer
 
 GIB = 2**30
@@ -78,9 +78,11 @@ def gib(tensors):
 
 def test_scoring_the_longest_solution_and_a_full_batch(reward_model, weights, monkeypatch):
     monkeypatch.setattr(reward_models, "TOKENS_PER_BATCH_CPU", reward_models.TOKENS_PER_BATCH_GPU)
+    scores = reward_models.RewardModel._scores.__wrapped__  # our fake tensors do not work in inference mode
+    monkeypatch.setattr(reward_models.RewardModel, "_scores", torch.no_grad()(scores))
     evaluator = load_evaluator(reward_model)
     for solutions in ([" 1" * 32_000], [" 1" * (2000 - number) for number in range(8)]):
-        with FakeValues(), TensorCounter(ignored=weights) as counter:
+        with TensorCounter(ignored=weights) as counter:
             assert None not in evaluator.score("What is 1 + 1?", solutions)
         print(f"{len(solutions)} solutions: {gib(weights):.1f} GiB of weights, {counter.peak / GIB:.1f} GiB more")
         assert 13 < gib(weights) + counter.peak / GIB <= 20
