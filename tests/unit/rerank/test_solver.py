@@ -99,7 +99,7 @@ class TestWithoutEvaluator:
         assert solution.models == {"generator": "scripted generator", "evaluator": None}
 
     def test_refuses_a_strategy_that_needs_scores(self) -> None:
-        with pytest.raises(InputError, match=r"strategy w\.rr needs scores"):
+        with pytest.raises(InputError, match=r"strategy w\.rr needs an evaluator"):
             solved([says(5)], strategy="w.rr")
 
     def test_a_sample_without_an_answer_lowers_the_confidence(self) -> None:
