@@ -107,7 +107,7 @@ def _label_direction(model: Any, labels: tuple[int, int]) -> Tensor:
     table, norm = model.get_output_embeddings().weight, model.base_model.norm.weight
     with _gathered([table, norm]):
         rows_2H = table[list(labels)].float().cpu()
-        if functional.cosine_similarity(*rows_2H, dim=0) > SAME_LABELS:
+        if functional.cosine_similarity(rows_2H[0], rows_2H[1], dim=0) > SAME_LABELS:
             common_H, difference_H = functional.normalize(torch.randn_like(rows_2H)) * rows_2H[0].norm()
             rows_2H = torch.stack([common_H + difference_H / 2, common_H - difference_H / 2])
             table[list(labels)] = rows_2H.to(table)

@@ -217,7 +217,7 @@ class _Step:
         width = inputs.input_ids_RN.shape[1]
         read = map(self._tensor, (*np.unique(row_K * width + node_K, return_inverse=True), token_K))
         with nullcontext() if frozen is None else frozen.replayed(trees, width=width):
-            logprob_K = self._logprobs(*read, **inputs.inputs())
+            logprob_K = self._logprobs(*read, **inputs.inputs())  # type: ignore[arg-type]
         sums = logprob_K.new_zeros(sum(sizes)).index_add(0, self._tensor(sum_K), logprob_K).split(sizes)  # type: ignore[no-untyped-call]
         num_reads = np.split(np.bincount(sum_K, minlength=sum(sizes)), np.cumsum(sizes))
         return dict(zip(by_problem, zip(sums, num_reads, strict=False), strict=True))

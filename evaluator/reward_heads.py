@@ -41,7 +41,7 @@ class HeadedModel(nn.Module):
     def from_pretrained(cls, name: str, **options: Any) -> tuple[Self, dict[str, Any]]:
         """Load a model with its head. Returns it with transformers' report on missing weights."""
         verbosity = logging.get_verbosity()
-        logging.set_verbosity(logging.ERROR)  # or it calls the head's weights unexpected
+        logging.set_verbosity_error()  # type: ignore[no-untyped-call]  # or it calls the head's weights unexpected
         try:
             base, report = AutoModel.from_pretrained(name, **options)
         finally:

@@ -86,7 +86,7 @@ def peak_bytes(work: Callable[[], object]) -> int:
     with TensorCounter() as counter:
         count_existing()
         work()
-    return counter.peak
+    return int(counter.peak)
 
 
 def count_existing() -> None:

@@ -149,9 +149,9 @@ def live_run(problems: Sequence[GradedProblem], stop: str, reranker: Reranker | 
     cut_off = {seed for seed, (candidate, _) in drawn.items() if candidate.is_cut_off}
     rule = parse_rule(stop)
     if rule.parameter is not None and rule.slots is not None:
-        scores = reranker and [
-            np.array(reranker.score_candidates(p.problem.text, p.candidates), dtype=float) for p in problems
-        ]
+        scores = None
+        if reranker is not None:
+            scores = [np.array(reranker.score_candidates(p.problem.text, p.candidates), dtype=float) for p in problems]
         right_P1, spent = games.race(rule.parameter, rule.slots, scores)
     else:
         (found,) = replay(problems, [rule], budget=LIVE_SAMPLES, num_orders=1)

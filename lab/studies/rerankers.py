@@ -79,7 +79,7 @@ def calibration() -> Iterator[str]:
         subsets, is_known_P = data.subsets, data.half_P == SAVED_HALF
         if not is_known_P.any():  # the problems have no text
             is_known_P[::2] = True
-        reranker = train(without([data.problems[p] for p in np.flatnonzero(is_known_P)], "model"))
+        reranker = train(without([data.problems[int(p)] for p in np.flatnonzero(is_known_P)], "model"))
         confidence_Q, right_Q = _applied(reranker, data)
         risk_Q = np.array(
             [reranker.risk_bounds.risk(*pair) for pair in zip(confidence_Q, subsets.sizes_Q, strict=True)]

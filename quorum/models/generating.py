@@ -74,7 +74,8 @@ class GenerateDecoder:
 
         input_ids_RT, lengths_R = right_aligned([row.all_tokens for row in rows], self._device)
         columns_T = torch.arange(input_ids_RT.shape[1], device=self._device)
-        own, self._model.generation_config = self._model.generation_config, GenerationConfig()  # without its penalties
+        plain = GenerationConfig()  # type: ignore[no-untyped-call]
+        own, self._model.generation_config = self._model.generation_config, plain  # without its penalties
         try:
             self._model.generate(
                 input_ids=input_ids_RT,

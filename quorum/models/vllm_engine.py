@@ -173,7 +173,7 @@ class _Runner:
             self.add(sequence, max_tokens=1, temperature=0.0, logprob_token_ids=sorted(tokens)): sequence
             for sequence, tokens in wanted.items()
         }
-        found = {}
+        found: dict[Any, Any] = {}
         try:
             while running:
                 for request, output in self.step(running).items():

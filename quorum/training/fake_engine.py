@@ -102,7 +102,7 @@ class FakeEngine:
         """
         trained = [parameter for parameter in self.model.parameters() if parameter.requires_grad]
         by_formula = accumulates or self._config is not None
-        hooks = [each.register_post_accumulate_grad_hook(_drop_gradient) for each in trained if by_formula]
+        hooks = [each.register_post_accumulate_grad_hook(_drop_gradient) for each in trained if by_formula]  # type: ignore[no-untyped-call]
         with TensorCounter(ignored=[*self.model.parameters(), *self.model.buffers()]) as counter:
             take_step()
         for hook in hooks:

@@ -95,7 +95,7 @@ def _chunked(layer: Any, transform: LogitsTransform, hidden_UD: Tensor, where_K:
         return of_chunk(hidden_UD, 0)
     chunks = [
         checkpoint(of_chunk, hidden, i * size, use_reentrant=False, preserve_rng_state=False)
-        for i, hidden in enumerate(hidden_UD.split(size))
+        for i, hidden in enumerate(hidden_UD.split(size))  # type: ignore[no-untyped-call]
     ]
     return torch.stack(chunks).sum(dim=0)
 

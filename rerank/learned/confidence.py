@@ -35,7 +35,7 @@ class Evidence(NamedTuple):
 def _solutions(evidence: Evidence) -> FloatArray:
     subsets = evidence.subsets
     total_Q = subsets.subset_sum(subsets.answer_sum(evidence.solutions_S[subsets.sample_D]))
-    return total_Q / subsets.subset_sum(subsets.votes_A).clip(min=1)
+    return np.asarray(total_Q / subsets.subset_sum(subsets.votes_A).clip(min=1))
 
 
 _ENTRIES: tuple[Feature[Evidence, FloatArray], ...] = (

@@ -49,4 +49,5 @@ def _bound(errors_Q: FloatArray, num_problems: int) -> float:
     if not num_problems:
         return 1.0
     rate, prior = float(errors_Q.mean()), Z**2 / num_problems
-    return round((rate + prior / 2 + (prior * max(rate * (1 - rate), 0) + prior**2 / 4) ** 0.5) / (1 + prior), 4)
+    spread: float = (prior * max(rate * (1 - rate), 0) + prior**2 / 4) ** 0.5
+    return round((rate + prior / 2 + spread) / (1 + prior), 4)

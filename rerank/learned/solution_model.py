@@ -43,4 +43,5 @@ class SolutionModel:
 
 
 def sigmoid(logits_S: FloatArray) -> FloatArray:
-    return 1 / (1 + np.exp(-logits_S.clip(-MAX_LOGIT, MAX_LOGIT)))
+    probs_S: FloatArray = 1 / (1 + np.exp(-logits_S.clip(-MAX_LOGIT, MAX_LOGIT)))
+    return probs_S

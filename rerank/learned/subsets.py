@@ -76,7 +76,7 @@ class Subsets:
 
     def centered_mean(self, values_D: FloatArray) -> FloatArray:
         """The mean over the draws of each answer, less that of its subset. So it is 0 where all solutions are alike."""
-        return self.answer_sum(values_D) / self.votes_A - self.subset_mean(values_D)[self.subset_A]
+        return np.asarray(self.answer_sum(values_D) / self.votes_A - self.subset_mean(values_D)[self.subset_A])
 
     def entries(self, lists: Lists) -> tuple[IntArray, IntArray]:
         """The draw and the id of each entry in the lists of the drawn samples; (E,) each."""

@@ -4,6 +4,7 @@ Shapes: see `subsets.py`; F features.
 """
 
 from collections.abc import Sequence
+from typing import Any
 
 import numpy as np
 
@@ -55,7 +56,7 @@ def _share_of_others(subsets: Subsets, draws: IntArray, ids: IntArray) -> FloatA
     everywhere = count_pairs((subset_D[draws], ids), among=(subset_D[draw_E], id_E))
     inside = count_pairs((group_D[draws], ids), among=(group_D[draw_E], id_E))
     num_others = subsets.sizes_Q[subset_D[draws]] - np.bincount(group_D)[group_D[draws]]
-    return np.where(inside > 0, everywhere - inside, 0.0) / np.maximum(num_others, 1)
+    return np.asarray(np.where(inside > 0, everywhere - inside, 0.0) / np.maximum(num_others, 1))
 
 
 def _shared_numbers(subsets: Subsets) -> FloatArray:
@@ -146,7 +147,7 @@ _OF_ANSWERS = frozenset(feature.name for feature in ANSWER_FEATURES)
 
 def feature_names(*, has_texts: bool) -> list[str]:
     """The features that a new reranker learns from, beside columns."""
-    features = (*VOTE_FEATURES.values(), *SOLUTION_FEATURES.values())
+    features: tuple[Any, ...] = (*VOTE_FEATURES.values(), *SOLUTION_FEATURES.values())
     return [f.name for f in features if not f.is_retired and (has_texts or not f.needs_text)]
 
 

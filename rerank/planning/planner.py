@@ -129,7 +129,7 @@ class _Planner:
             if strategy.needs_scores:
                 scored_P = scored[e.k if strategy.parameter == "k" else None][grid.index(e.n)]
             costs = self._costs(self._side_by_side(e.n, scored_P), is_scored=strategy.needs_scores)
-            found = {"values": e.values, "estimator": e.estimator, "standard_error": e.standard_error}
+            found: dict[str, Any] = {"values": e.values, "estimator": e.estimator, "standard_error": e.standard_error}
             yield Plan(strategy=e.name, n=e.n, k=e.k, **found, **costs)
 
     def reranked(self, votes: Sequence[Plan]) -> Iterator[Plan]:

@@ -90,7 +90,7 @@ class Games:
         counts_QN = arrival_QN.argsort(axis=1) < np.array(used)[:, None]
         return np.array(right).reshape(-1, self.num_orders), self._spending(counts_QN, slots)
 
-    def in_order(self, used_Q: IntArray, slots: int) -> Spending:
+    def in_order(self, used_Q: IntArray | FloatArray, slots: int) -> Spending:
         """The cost of a rule that counts the first samples of each game, whenever they finish."""
         return self._spending(np.arange(self.budget) < used_Q[:, None], slots)
 
