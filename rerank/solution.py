@@ -7,6 +7,7 @@ from typing import Any
 
 from quorum.models import FinishReason
 from quorum.reranking.formatting import counted
+from quorum.reranking.naming import meaning
 from quorum.reranking.selector import ConfidenceKind
 from quorum.reranking.stopping.rules import Reason
 from quorum.reranking.strategies import Cluster
@@ -72,7 +73,7 @@ class Solution:
         timings: seconds.
         models: names under "generator" and "evaluator"; the latter is None without one.
         stopped: why sampling ended, with a stopping rule; "budget" if all samples were drawn. None without a rule.
-        description: of the selector, in a few words that complete "chosen by ...".
+        description: of the selector, in a few words that complete "chosen by ..."; by default the strategy's.
     """
 
     answer: str | None
@@ -243,7 +244,8 @@ def _answer(solution: Solution) -> str:
 def _reasons(solution: Solution) -> str:
     if solution.confidence is None:
         return ""
-    lines = [f"Chosen by {solution.strategy}: {solution.description}."]
+    description = solution.description or meaning(solution.strategy, 0, solution.parameter)
+    lines = [f"Chosen by {solution.strategy}: {description}."]
     if not _is_chosen(solution.clusters[0], solution):
         lines.append(f"The majority vote would have chosen {_short(solution.clusters[0].answer)}.")
     kind = f"{solution.confidence_kind}, not a calibrated probability"

@@ -77,7 +77,7 @@ def why_equal(forms: Sequence[str], policy: Policy = Policy()) -> str:
     if len(keys) > 1:
         return f"{written}."  # the client grouped them by its own rule
     kind = min(keys).partition(":")[0]
-    if kind == "own":
+    if not canonical(forms[0], policy).decided:
         return f"{written} that differ only in spacing."
     if _READABLE.fullmatch(kind):
         return f"{written}, all equal to {kind}."
