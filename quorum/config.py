@@ -11,6 +11,8 @@ from quorum.errors import InputError, unknown
 from quorum.samples.parse import fault_at, shown
 from quorum.samples.write import atomic_file
 
+AS_SET = {"as_set": True}  # when dumping: leave open what the machine decides, so that the recipe reads back the same
+
 
 class Section(BaseModel):
     """A part of a recipe. Frozen, and unknown keys are errors."""
@@ -59,7 +61,8 @@ def check_recipe(recipe: type[R], fields: dict[str, Any], place: str) -> R:
 def write_recipe(recipe: BaseModel, path: Path) -> None:
     """Write all settings of a recipe, including defaults, to a file that `load_recipe` can read."""
     with atomic_file(path) as file:
-        file.write(yaml.safe_dump(resolved(recipe), sort_keys=False, allow_unicode=True).encode())
+        settings = recipe.model_dump(mode="json", by_alias=True, context=AS_SET)
+        file.write(yaml.safe_dump(settings, sort_keys=False, allow_unicode=True).encode())
 
 
 def resolved(recipe: BaseModel) -> dict[str, Any]:

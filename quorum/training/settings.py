@@ -3,9 +3,17 @@
 from pathlib import Path
 from typing import Any, Literal, Self
 
-from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, field_serializer, model_validator
+from pydantic import (
+    Field,
+    NonNegativeInt,
+    PositiveFloat,
+    PositiveInt,
+    SerializationInfo,
+    field_serializer,
+    model_validator,
+)
 
-from quorum.config import Section
+from quorum.config import AS_SET, Section
 from quorum.runs.gpus import visible_gpus
 
 Precision = Literal["fp32", "bf16"]
@@ -149,13 +157,15 @@ class RunSection(Section):
     )
 
     @field_serializer("precision", "save_precision", when_used="json")
-    def _written_precision(self, value: Precision | None) -> Precision:
-        """A recipe that is written down names what the defaults are on this machine."""
+    def _written_precision(self, value: Precision | None, info: SerializationInfo) -> Precision | None:
+        """A resolved recipe names what the defaults are on this machine."""
+        if info.context == AS_SET:
+            return value
         return value or ((self.precision or "bf16") if visible_gpus() else "fp32")
 
     @field_serializer("gradient_checkpointing", when_used="json")
-    def _written_checkpointing(self, value: bool | None) -> bool:
-        return bool(visible_gpus()) if value is None else value
+    def _written_checkpointing(self, value: bool | None, info: SerializationInfo) -> bool | None:
+        return bool(visible_gpus()) if value is None and info.context != AS_SET else value
 
     @model_validator(mode="after")
     def _check(self) -> Self:
