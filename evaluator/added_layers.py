@@ -4,6 +4,9 @@ The first one starts by attending to the previous token, whose state holds the e
 attending to the token that looks most wrong. Training finds both patterns without this help, but takes many times as
 long. The result is the same architecture with more layers, and with biases in its attention if it allows them.
 
+The states of a trained model are large, 7 to 40 per number in those that we tried. What the new layers add to them is
+initialized and updated in that unit; otherwise it would be too small to change the verdict.
+
 Shapes: H hidden size, N nodes of a tree, R rows.
 """
 
@@ -18,11 +21,14 @@ from torch.nn import functional
 
 from quorum.errors import InputError
 from quorum.models.token_trees import Tree, to_rows
+from quorum.training.muon import scale_updates
 from quorum.training.session import Session
 
 INPUT_STD, OUTPUT_STD = 0.7, 0.3  # of new matrices, times the root of their input size
 NUM_FREQUENCIES, SHARPNESS = 8, 4.5  # the fastest rotary frequencies, and the attention logit that each one adds
-POOLING_GAIN = 16.0
+POOLING_GAIN = 2.0
+USUAL_STATE_RMS = 16.0  # for a model that cannot be run yet, because it is sharded
+NUM_TRIAL_TOKENS = 32
 SAME_LABELS = 0.9  # cosine of the labels' output embeddings above which the model has never seen them
 MAX_CACHED_BYTES = 4 * 2**30
 
@@ -40,6 +46,7 @@ def add_layers(model: Any, num_layers: int, *, labels: tuple[int, int], seed: in
     if layers is None or not hasattr(layers[-1], "self_attn") or not hasattr(config, "num_hidden_layers"):
         raise InputError(f"added_layers: {config.model_type} models are not supported. Use --set added_layers=0.")
     old, weight = list(layers), model.get_output_embeddings().weight
+    unit = _state_rms(model, old[-1])
     _extend(config, num_layers)
     torch.manual_seed(seed)
     with torch.device("meta" if weight.is_meta else "cpu"):
@@ -50,16 +57,43 @@ def add_layers(model: Any, num_layers: int, *, labels: tuple[int, int], seed: in
         _attend_to_previous(new[0].self_attn, model)
         if num_layers > 1:
             _attend_to_worst(new[-1], direction_H)
+        for matrix in _outputs(new):
+            matrix.data *= unit
     layers.extend(layer.to(weight.device, weight.dtype) for layer in new)
-    freeze_below(model, num_layers)
+    freeze_below(model, num_layers, unit=unit)
 
 
-def freeze_below(model: Any, num_layers: int) -> None:
-    """Train only the last layers, and end the backward pass there."""
+def freeze_below(model: Any, num_layers: int, *, unit: float | None = None) -> None:
+    """Train only the last layers, and end the backward pass there.
+
+    Args:
+        unit: the size of the frozen layers' states; measured if None.
+    """
     layers = model.base_model.layers
+    unit = unit or _state_rms(model, layers[-num_layers - 1])
+    for matrix in _outputs(layers[-num_layers:]):
+        scale_updates(matrix, unit)
     model.requires_grad_(False)
     layers[-num_layers:].requires_grad_(True)
     layers[-num_layers - 1].register_forward_hook(lambda _layer, _inputs, output: output.detach())
+
+
+@torch.no_grad()
+def _state_rms(model: Any, layer: nn.Module) -> float:
+    """The size of the numbers that a layer returns, as a power of two, so that every device finds the same."""
+    table, states = model.get_input_embeddings().weight, list[Tensor]()
+    if table.is_meta or hasattr(table, "ds_id"):
+        return USUAL_STATE_RMS
+    tokens_RN = torch.linspace(0, len(table) // 2, NUM_TRIAL_TOKENS, device=table.device).long()[None]
+    was_training = model.training
+    with layer.register_forward_hook(lambda *call: states.append(call[-1])):
+        model.eval().base_model(input_ids=tokens_RN, use_cache=False)
+    model.train(was_training)
+    return float(states[0].float().square().mean(-1).sqrt().median().log2().round().exp2())
+
+
+def _outputs(layers: Iterable[nn.Module]) -> list[nn.Parameter]:
+    return [each for layer in layers for name, each in layer.named_parameters() if each.ndim >= 2 and _is_output(name)]
 
 
 def _extend(config: Any, num_layers: int) -> None:

@@ -127,7 +127,7 @@ class EvaluatorRecipe(TrainingRecipe):
 
 DEFAULTS = {
     "added_layers": 2,
-    "warmup": {"epochs": 4, "lr": 0.01},
+    "warmup": {"epochs": 4, "lr": 0.004},
     "loss": {"cross_entropy": 1.0},
     "validation": {"every": None},  # choosing among checkpoints would make the held-out gain look larger
     "batch": {"tokens": 2048},

@@ -16,6 +16,7 @@ from quorum.training.settings import OptimizerSection
 NEWTON_SCHULZ = (3.4445, -4.775, 2.0315)
 NUM_ITERATIONS = 4
 UPDATE_RMS = 0.2  # as with AdamW
+_SCALE = "muon_scale"
 
 
 def orthogonalized(matrix: Tensor) -> Tensor:
@@ -48,7 +49,13 @@ class Muon(torch.optim.AdamW):
             state["exp_avg"] = torch.zeros_like(weight)
         update = orthogonalized(gradient.lerp(state["exp_avg"].lerp_(gradient, 1 - beta), beta))
         weight.mul_(1 - group["lr"] * group["weight_decay"])
-        weight.add_(update, alpha=-group["lr"] * UPDATE_RMS * math.sqrt(max(weight.shape)))
+        rms = UPDATE_RMS * getattr(weight, _SCALE, 1.0)
+        weight.add_(update, alpha=-group["lr"] * rms * math.sqrt(max(weight.shape)))
+
+
+def scale_updates(matrix: nn.Parameter, factor: float) -> None:
+    """Multiply Muon's updates of a matrix whose numbers are that much larger than usual."""
+    setattr(matrix, _SCALE, factor)
 
 
 def muon(model: Any, section: OptimizerSection) -> Muon:

@@ -35,7 +35,7 @@ validation_samples: {problems: validation, num_samples: 64, max_tokens: 200}
 evaluator:
   model: {from: generator, attention: eager}
   added_layers: 2
-  warmup: {epochs: 3, lr: 0.01}
+  warmup: {epochs: 3, lr: 0.004}
   data: {pairs: 10}
   loss: {cross_entropy: 1.0, weight_by_count: true}  # the other evaluator has the margin loss instead
   validation: {limit: 200, every: 250}
