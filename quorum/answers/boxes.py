@@ -154,6 +154,12 @@ _FIELD = re.compile(  # of a JSON object, with a string, a number or a list of n
     r'(?:"(?P<string>(?:[^"\\]|\\.)*+)"|(?P<value>\[[^\[\]"]*+\]|-?\d[\d.e+-]*+))',
     re.IGNORECASE | re.DOTALL,
 )
+_ACTION = re.compile(  # how agents hand in an answer, and verdicts in brackets
+    r"""(?<!\w)(?:Answer|Finish|final_answer)(?:\[([^\[\]\n]{1,200})\]|\((?:answer=)?(?:"([^"\n]{1,200})"|'([^'\n]{1,200})'"""
+    r"|(-?\d[\d.]{0,30}))\))|\[((?i:yes|no))\](?!\W{0,2}\s?(?:or|/)\s?\W?\[)"
+    r"(?<!(?i:or \[no\]))(?<!(?i:or \W\[no\]))(?<!(?i:/\[no\]))"
+)
+_ACTION_HINTS = ("nswer(", "nswer[", "Finish", "es]", "o]", "ES]", "NO]")
 _MENTION = re.compile(r"\W{0,4}(?:and|to|or|\.\.\.)?\W{0,4}")  # "between <answer> and </answer>"
 _UNFINISHED = re.compile(r"[<\[]answer[>\]](?!\s{0,2}tags?\b)[^\n<]{1,2000}\s{0,8}\Z", re.IGNORECASE)
 
@@ -161,15 +167,18 @@ _UNFINISHED = re.compile(r"[<\[]answer[>\]](?!\s{0,2}tags?\b)[^\n<]{1,2000}\s{0,
 def find_tags(text: str, boxes: Sequence[Box]) -> list[Box]:
     """Find the contents of `<answer>`, `[ANSWER]` and GLM's `<|begin_of_box|>`, in order, outside of boxes.
 
-    The field `answer` or `final_answer` of a JSON object counts as a tag, because APIs can ask for such objects. Tags
-    with another tag or a box inside, and placeholders (`<answer>...</answer>`), are skipped. A tag that is still open
-    at the end of the last line counts, because many samplers stop at `</answer>` and leave it out.
+    The field `answer` or `final_answer` of a JSON object counts as a tag, because APIs can ask for such objects. So do
+    the last action of an agent, `Finish[5]` or `Answer("C")`, and `[Yes]` or `[No]`, but not "[Yes] or [No]". Tags with
+    another tag or a box inside, and placeholders (`<answer>...</answer>`), are skipped. A tag that is still open at the
+    end of the last line counts, because many samplers stop at `</answer>` and leave it out.
     """
     fields = list(_FIELD.finditer(text)) if 'nswer"' in text else []
-    if not fields and "<" not in text and "[" not in text:
+    actions = list(_ACTION.finditer(text)) if any(hint in text for hint in _ACTION_HINTS) else []
+    if not fields and not actions and "<" not in text and "[" not in text:
         return []
     tags = list(_TAG.finditer(text))
     found = [Box(field.start(field.lastgroup or 0), field.end(), (_unescaped(field),)) for field in fields]
+    found += [Box(action.start(), action.end(), (action[action.lastindex or 0],)) for action in actions]
     found += [
         Box(opening.start(), closing.end(), (text[opening.end() : closing.start()],))
         for opening, closing in pairwise(tags)

@@ -50,6 +50,7 @@ _FACT = re.compile(
 )
 _ANSWER = re.compile(r"ans|sol|result|final|答案")
 _NO_QUESTION = re.compile("|".join(pattern.pattern for pattern in (MODEL, _GOLD, _ANSWER, JUDGE)))
+_VOTED = re.compile(r"maj|vot|consen")
 _TRUE = ("true", "yes", "1", "1.0")
 _OWN = ("generation", "predicted_answer")
 
@@ -323,7 +324,8 @@ class _Solutions:
         is_models = self.field == "generation" and share(hits) < COPY  # and not the data set's solution
         for column in self.others if self.flags and is_models and "predicted_answer" not in self.named else ():
             is_short = column.is_scalar and column.prose < 0.5 and not column.has_grades and not column.is_named(_FACT)
-            if column.is_named(MODEL) and column.is_per_sample and is_short and column is not reference:
+            is_own = column.is_named(MODEL) and column.is_per_sample and not column.is_named(_VOTED)
+            if is_own and is_short and column is not reference:
                 own = _hits(self._labels(self._answers(column), reference, problem))
                 if sum(own) > sum(hits):  # with fewer, the file's extraction is the worse one
                     yield {"predicted_answer": column}, own

@@ -146,7 +146,7 @@ def _solutions(head: Head, taken: Mapping[str, Steps]) -> dict[str, Steps]:
         *(column for column in listed if not _is_beside(column, problems)),
     ]
     if column := next((column for column in choices if column.filled), None):
-        return {"generation": column.path}
+        return {"generation": next((other for other in known if _lists(other, column, head)), column).path}
     references = [c for c in _by_name(NAMES["expected_answer"][:-1], outer) if c.filled and not c.has_grades]
     has_other = any(
         c.is_named(MODEL) and c.is_long and c not in problems for c in outer
@@ -163,6 +163,14 @@ def _solutions(head: Head, taken: Mapping[str, Steps]) -> dict[str, Steps]:
         if column.varies_within(head.column(problems[0].path, scope_of(column.path))):
             return {"generation": column.path}
     return {"generation": choices[0].path} if choices else {}
+
+
+def _lists(samples: Column, one: Column, head: Head) -> bool:
+    """Whether a list has all samples of a problem, and another column only repeats the first or the chosen one."""
+    if scope_of(one.path) or not scope_of(samples.path):
+        return False
+    listed, repeated = (head.column(column.path, scope_of(samples.path)).texts for column in (samples, one))
+    return share(map(set(listed).__contains__, repeated)) > 0.5
 
 
 def _is_beside(column: Column, others: Iterable[Column]) -> bool:

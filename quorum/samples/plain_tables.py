@@ -25,6 +25,10 @@ SOLVING, GRADING = ("generation", "predicted_answer"), ("expected_answer", "symb
 SHOWN = ("id", "problem", *SOLVING, *GRADING)
 _ONE_EACH = "No column holds the problems or their ids, so each row counts as a problem of its own."
 _NO_PROBLEMS = "no column is known to hold the problems"
+_RUN_PROGRAMS = (
+    "If a column has the result of each, name it with --field predicted_answer=NAME. To let Quorum run programs that "
+    'compute a variable `answer`, save them as `generation`, with `language`: "arithmetic".'
+)
 _THOUGHTS = re.compile(r"think|thought|reasoning|preview|short|trunc|clean|raw|extract")  # of the same samples
 
 
@@ -150,15 +154,31 @@ class PlainTable:
         """Whether the file's grades disagree, or so many samples are correct that the columns may be the same thing."""
         if "expected_answer" not in found or ("expected_answer" in self.given and self.given.keys() & SOLVING):
             return False
-        scope = layout_of(self.head, found).scope
-        flags = (c for c in self.head.columns(scope) if is_flag(c) and c.has_grades and c not in found.values())
-        flag = found.get("symbolic_correct") or next(flags, None)
+        flag = found.get("symbolic_correct") or self._unread_flag(found)
         trial = self._trial(found if flag is None else found | {"symbolic_correct": flag})
         if len(trial.grades) < MIN_PROBLEMS:
             return False
         missed = share(bool(trial.rows[i].symbolic_correct) and not ours for i, ours in trial.grades.items())
         is_extreme = not 1 - COPY < trial.accuracy < COPY
         return share(trial.agreements) < MIN_AGREEMENT or missed > MAX_MISSED if trial.agreements else is_extreme
+
+    def _unread_flag(self, found: Found) -> Column | None:
+        """A column that seems to hold grades, but has no name that is known for them."""
+        columns = self.head.columns(layout_of(self.head, found).scope)
+        return next((c for c in columns if is_flag(c) and c.has_grades and c not in found.values()), None)
+
+    def _flag_notes(self, found: Found) -> list[str]:
+        """A note if such a column accepts far more samples than we do. The report compares grades that are read."""
+        if "symbolic_correct" in found or (flag := self._unread_flag(found)) is None:
+            return []
+        trial = self._trial(found | {"symbolic_correct": flag})
+        theirs = share(bool(trial.rows[i].symbolic_correct) for i in trial.grades)
+        if theirs < trial.accuracy + 2 * MAX_MISSED:
+            return []
+        return [
+            f"`{shown_keys([flag.name])}` calls {theirs:.0%} of the samples correct, but Quorum finds "
+            f"{trial.accuracy:.0%}. If a column has the model's answers, add --field predicted_answer=NAME."
+        ]
 
     def _despite_doubts(self, named: Found, found: Sequence[Reading]) -> tuple[Layout, list[str]]:
         """Read by names, unless nearly no sample or nearly all would be correct, and the content explains why."""
@@ -175,9 +195,11 @@ class PlainTable:
         if trial.accuracy <= 1 - COPY and trial.num_problems >= MIN_PROBLEMS:
             rivals = [reading for reading in rivals if "expected_answer" in reading.columns]
             self._ask_about(rivals, named, f"hardly any answer in `{shown_keys([own.name])}` equals `{name}`.")
+            if own.has_programs and not named.keys() & {"predicted_answer", "symbolic_correct"}:
+                raise Unclear(f"`{shown_keys([own.name])}` holds programs, whose text has no answer. {_RUN_PROGRAMS}")
         layout, notes = self._checked(named)
         if trial.accuracy < COPY:
-            return layout, notes
+            return layout, [*notes, *self._flag_notes(named)]
         text = f"nearly all answers in `{shown_keys([own.name])}` equal `{name}`"
         rivals = [reading for reading in rivals if _has_other_model(reading, own) or (is_open and _has_gold(reading))]
         self._ask_about(rivals, named, f"{text}, so the two may be the same thing.")

@@ -30,7 +30,8 @@ class JsonValues:
     """Split a stream into its JSON objects without parsing them. Holds one object and one chunk in memory.
 
     Iterating yields (line of the first byte, bytes of the object). Accepts objects in arrays, also nested ones, and
-    consecutive objects, as in a pretty-printed file. Commas between objects are not checked.
+    consecutive objects, as in a pretty-printed file. Commas between objects are not checked. Text after such objects,
+    such as a line with the accuracy, is yielded line by line, as bad records that can be skipped.
 
     Raises:
         ValueError: the stream is cut off, a value is not an object, or an object is longer than `max_bytes`. `line`
@@ -45,19 +46,28 @@ class JsonValues:
         self.line = first_line
 
     def __iter__(self) -> Iterator[tuple[int, bytes]]:
-        depth = 0
-        while (byte := self._next_byte()) in (b"{", b"[") or (depth and byte == b"]"):
-            end = self._object_end() if byte == b"{" else self._start + 1
-            if byte == b"{":
-                yield self.line, self._buffer[self._start : end]
-            else:
+        depth, is_consecutive = 0, False
+        while (byte := self._next_byte()) and byte != b"`":  # the end of a fence of Markdown
+            if byte == b"[" or (depth and byte == b"]"):
                 depth += _BRACKETS[byte]
+                self._skip_to(self._start + 1)
+                continue
+            if byte != b"{" and (depth or byte == b"]" or not is_consecutive):
+                found = self._buffer[self._start : self._start + 40].decode(errors="replace")
+                raise ValueError(f"each record must be a JSON object; got {found!r}")
+            end = self._object_end() if byte == b"{" else self._line_end()
+            yield self.line, self._buffer[self._start : end]
             self._skip_to(end)
+            is_consecutive = not depth
         if depth and not byte:
             raise ValueError("the array is cut off: the file ends before the closing ]")
-        if byte and byte != b"`":  # the end of a fence of Markdown
-            found = self._buffer[self._start : self._start + 40].decode(errors="replace")
-            raise ValueError(f"each record must be a JSON object; got {found!r}")
+
+    def _line_end(self) -> int:
+        while (end := self._buffer.find(b"\n", self._start)) < 0:
+            self._check_length(len(self._buffer))
+            if not self._read():
+                return len(self._buffer)
+        return end
 
     def _next_byte(self) -> bytes:
         """The next byte that is neither space nor comma; empty at the end of the stream."""

@@ -280,3 +280,36 @@ def test_reported_files(name: str) -> None:
     if not path.exists():
         pytest.skip("needs QUORUM_TEST_DATA")
     assert summary(grade_samples(path)) == pytest.approx(REPORTED[name])
+
+
+def test_a_list_of_all_samples_wins_over_the_one_that_was_chosen(tmp_path: Path) -> None:
+    def row(question: str, answer: str, given: list[str]) -> dict[str, Any]:
+        chosen = {"response": text(vote(question)), "majority_answer": vote(question)}
+        return {"question": question, "gold": answer, **chosen, "all_responses": list(map(text, given))}
+
+    assert summary(grade_samples(save(tmp_path, nested(row)))) == (12, 48, ACCURACY)
+
+
+def test_programs_without_their_results_are_refused(tmp_path: Path) -> None:
+    rows = flat(lambda q, a, given: {"question": q, "gold": a, "response": f"# add them\nx = {given}\nans = x * 1"})
+    with pytest.raises(InputError, match="holds programs"):
+        grade_samples(save(tmp_path, rows))
+
+
+def test_a_line_of_text_after_the_records_can_be_skipped(tmp_path: Path) -> None:
+    rows = flat(lambda q, a, given: {"question": q, "gold": a, "response": text(given)})
+    path = tmp_path / "results.json"
+    path.write_text("".join(json.dumps(row, indent=2) + "\n" for row in rows) + "Accuracy: 62.5 (30 / 48)\n")
+    with pytest.raises(InputError, match="--skip-bad-rows"):
+        grade_samples(path)
+    assert summary(grade_samples(path, skip_bad_rows=True)) == (12, 48, ACCURACY)
+
+
+def test_grades_that_accept_more_than_ours_are_mentioned(tmp_path: Path) -> None:
+    def row(question: str, answer: str, given: str) -> dict[str, Any]:
+        unusual = f"Submit<{given}> after 2 steps."
+        return {"question": question, "gold": answer, "response": text(given) if len(answer) > 3 else unusual}
+
+    rows = [row(q, QUESTIONS[q], g) | {"solved": g == QUESTIONS[q]} for q in QUESTIONS for g in ANSWERS[q]]
+    (note,) = grade_samples(save(tmp_path, rows)).counts.notes
+    assert note.startswith("`solved` calls 62% of the samples correct, but Quorum finds 19%")
