@@ -1,5 +1,6 @@
-"""The accuracy of registered selectors, for reports. Strategies have formulas for that; a selector has to be run."""
+"""The accuracy of registered selectors, for reports and plans. Strategies have formulas; a selector has to be run."""
 
+import random
 from collections.abc import Sequence
 
 import numpy as np
@@ -8,28 +9,46 @@ from quorum.reranking.choice import choose_answer, graded_set, is_correct
 from quorum.reranking.estimators.estimates import Estimate
 from quorum.reranking.grading import GradedProblem, has_scores
 from quorum.reranking.selector import SELECTORS, Selector
-from quorum.seeds import random_order
+
+NUM_SUBSETS = 8  # of a problem that has more than n samples
 
 
-def selector_estimates(problems: Sequence[GradedProblem], *, seed: int) -> list[Estimate]:
-    """Each registered selector at the largest n that all problems have. Those with more give one random subset."""
-    sizes = {len(problem.candidates) for problem in problems}
-    n, estimates = min(sizes), []
-    for name, selector in SELECTORS.items():
-        if has_scores(problems) or not selector.needs.scores:
-            values = np.array([_is_right(selector, problem, n, seed) for problem in problems], dtype=np.float64)
-            is_subset = np.array([len(problem.candidates) > n for problem in problems])
-            error = float(np.sqrt(is_subset.sum() * values.var())) / len(problems)  # an upper bound
-            estimates.append(Estimate(name, n, None, values, "exact" if len(sizes) == 1 else "monte-carlo", error))
-    return estimates
+def selector_estimates(
+    problems: Sequence[GradedProblem], *, sizes: Sequence[int] | None = None, seed: int
+) -> list[Estimate]:
+    """Each registered selector that the samples allow, on random subsets of them.
+
+    Args:
+        sizes: numbers of samples; by default the largest that all problems have.
+    """
+    fewest = min(len(problem.candidates) for problem in problems)
+    return [
+        _estimate(selector, problems, n, seed)
+        for selector in SELECTORS.values()
+        if has_scores(problems) or not selector.needs.scores
+        for n in sizes or [fewest]
+    ]
 
 
 def selectors_need_texts() -> bool:
-    """Whether a report has to keep all solutions whole."""
+    """Whether a report or a plan has to keep all solutions whole."""
     return any(selector.needs.texts for selector in SELECTORS.values())
 
 
-def _is_right(selector: Selector, problem: GradedProblem, n: int, seed: int) -> bool:
-    shuffled = sorted((c.sample for c in problem.candidates), key=random_order(seed, problem.problem.id))
-    selection = choose_answer(selector, graded_set(problem, seed=seed, without=set(shuffled[n:]))).selection
-    return selection is not None and bool(is_correct(problem, selection.cluster))
+def _estimate(selector: Selector, problems: Sequence[GradedProblem], n: int, seed: int) -> Estimate:
+    outcomes = [_outcomes(selector, problem, n, seed) for problem in problems]
+    variance = sum(float(np.var(found, ddof=1)) / len(found) for found in outcomes if len(found) > 1)
+    estimator = "exact" if all(len(found) == 1 for found in outcomes) else "monte-carlo"
+    values_P = np.array([np.mean(found) for found in outcomes])
+    return Estimate(selector.name, n, None, values_P, estimator, variance**0.5 / len(problems))
+
+
+def _outcomes(selector: Selector, problem: GradedProblem, n: int, seed: int) -> list[bool]:
+    """Whether the selector is right on each subset, which it sees alone."""
+    samples, stream = [c.sample for c in problem.candidates], random.Random(f"{seed}/{problem.problem.id}/{n}")
+    outcomes = []
+    for _ in range(NUM_SUBSETS if n < len(samples) else 1):
+        subset = graded_set(problem, seed=seed, without=set(stream.sample(samples, len(samples) - n)))
+        selection = choose_answer(selector, subset).selection
+        outcomes.append(selection is not None and bool(is_correct(problem, selection.cluster)))
+    return outcomes

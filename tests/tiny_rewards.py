@@ -13,6 +13,8 @@ from transformers import (
     PreTrainedTokenizerFast,
 )
 
+from quorum.evaluator.data import CandidateGroup, GradedCandidate
+from quorum.evaluator.probe_training import train_probe
 from quorum.evaluator.reward_scale import STEP_MARKER
 from quorum.evaluator.step_tags import BAD, GOOD, tagged
 from quorum.models.loading import load_model
@@ -47,6 +49,17 @@ def save_tiny_reward(folder: Path, kind: str, *, seed: int = 0, chat: bool = Tru
         architecture = "Qwen2ForProcessRewardModel" if is_process else "Qwen2ForRewardModel"
         _change_config(folder, architectures=[architecture], vocab_size=len(tokenizer))
     return folder
+
+
+def save_tiny_probe(folder: Path, **config: Any) -> Path:
+    """Train a probe of a tiny model on a few sums, and return its folder."""
+    model = save_tiny_model(folder / "model", **config)
+    groups = [
+        CandidateGroup(str(i), f"{i} + 1?", (GradedCandidate(f"{i + 1}", True), GradedCandidate(f"{i}", False)))
+        for i in range(30)
+    ]
+    train_probe(groups, str(model), folder / "probe", device="cpu")
+    return folder / "probe"
 
 
 def _change_config(folder: Path, **fields: Any) -> None:

@@ -2,6 +2,7 @@
 
 import json
 import os
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -26,6 +27,7 @@ from quorum.reranking.learned.cross_validation import CrossValidation, cross_val
 from quorum.reranking.learned.reranker import Reranker
 from quorum.reranking.learned.training import train_validated
 from quorum.reranking.markup import to_html
+from quorum.reranking.measuring import selectors_need_texts
 from quorum.reranking.planning.costs import Rates, count_tokens
 from quorum.reranking.planning.document import PlanDocument, plan_markdown, plan_svg
 from quorum.reranking.planning.picking import Goal, Picker, can_run
@@ -148,7 +150,13 @@ def plan(
     goal, sizes = Goal(target, budget), None if n is None else listed(n)
     is_free = free_scores or options.get("score") in TOKEN_PROBS
     rates = Rates(price, prompt_price, evaluator_price, speed, evaluator_speed, is_free)
-    samples = grade_samples(data, excerpts=TRAINING_CHARS if reranker else False, progress=progress, **options)
+    samples = grade_samples(
+        data,
+        page_bytes=sys.maxsize if selectors_need_texts() else 0,
+        excerpts=TRAINING_CHARS if reranker else False,
+        progress=progress,
+        **options,
+    )
     graded = samples.graded
     fewest = min(len(problem.candidates) for problem in graded.problems)
     notes = read_warnings(samples.counts) + caveats(graded, fewest) + _cost_notes(graded, budget)

@@ -17,8 +17,9 @@ import numpy as np
 from quorum.errors import InputError
 from quorum.reranking.estimators.estimates import estimate, parameter_grid, sample_size_grid
 from quorum.reranking.grading import GradedProblem, has_scores
+from quorum.reranking.measuring import selector_estimates
 from quorum.reranking.planning.costs import Rates, count_tokens, samples_to_score
-from quorum.reranking.planning.plans import Plan, with_bounds
+from quorum.reranking.planning.plans import Plan, planned_selector, with_bounds
 from quorum.reranking.stopping.race import DEFAULT_SLOTS
 from quorum.reranking.stopping.replay import DEFAULT_ORDERS, replay
 from quorum.reranking.stopping.rules import StopRule, Watch, parse_rule, settling_strategies
@@ -116,19 +117,19 @@ class _Planner:
         self._waits_N = self._games(budget=most, num_orders=self._num_orders).vote_waits
 
     def fixed(self, grid: Sequence[int], *, ks: Sequence[int], top_ns: Sequence[int]) -> Iterator[Plan]:
-        """Each strategy without a stopping rule."""
+        """Each strategy and registered selector without a stopping rule."""
         problems, ks = self._problems, sorted(set(ks)) if has_scores(self._problems) else []  # else only oracles use K
         scored = {}
         if has_scores(problems):
             scored = samples_to_score(problems, grid, ks, num_orders=DEFAULT_ORDERS, seed=self._seed)
-        for e in estimate(problems, sample_sizes=grid, ks=ks, top_ns=sorted(set(top_ns)), seed=self._seed):
-            # With K or TopN >= n, this is the same as the strategy without a parameter
-            if e.name not in STRATEGIES or e.name == "first" or (e.k is not None and e.k >= e.n):
-                continue
-            strategy, scored_P = STRATEGIES[e.name], np.zeros(len(problems))
-            if strategy.needs_scores:
-                scored_P = scored[e.k if strategy.parameter == "k" else None][grid.index(e.n)]
-            costs = self._costs(self._side_by_side(e.n, scored_P), is_scored=strategy.needs_scores)
+        estimates = estimate(problems, sample_sizes=grid, ks=ks, top_ns=sorted(set(top_ns)), seed=self._seed)
+        # With K or TopN >= n, a strategy is the same as the one without a parameter
+        estimates = [e for e in estimates if e.name in STRATEGIES and e.name != "first" and (e.k or 0) < e.n]
+        for e in (*estimates, *selector_estimates(problems, sizes=grid, seed=self._seed)):
+            is_scored, scored_P = planned_selector(e.name).needs.scores, np.zeros(len(problems))
+            if is_scored:
+                scored_P = scored[e.k if e.k and STRATEGIES[e.name].parameter == "k" else None][grid.index(e.n)]
+            costs = self._costs(self._side_by_side(e.n, scored_P), is_scored=is_scored)
             found: dict[str, Any] = {"values": e.values, "estimator": e.estimator, "standard_error": e.standard_error}
             yield Plan(strategy=e.name, n=e.n, k=e.k, **found, **costs)
 
@@ -152,7 +153,7 @@ class _Planner:
         """Rules that count the samples in their own order. Those that the solver does not take draw one at a time."""
         games = self._games(budget=budget, num_orders=DEFAULT_ORDERS)
         for strategy in self._summing_strategies() if rules else ():
-            is_scored = STRATEGIES[strategy].needs_scores
+            is_scored = planned_selector(strategy).needs.scores
             for found in replay(self._problems, rules, strategy=strategy, budget=budget, seed=self._seed):
                 watch = Watch(found.rule, strategy=strategy, budget=budget, scored=is_scored)
                 spent = games.in_order(found.used.ravel(), watch.num_slots if found.rule.is_guaranteed else 1)
@@ -174,7 +175,7 @@ class _Planner:
                 found.append(StopRule("race", lead, slots))
             for rule in found:
                 right_PO, spent = run(rule.parameter, rule.slots)
-                is_scored = STRATEGIES[strategy].needs_scores and not uses_reranker
+                is_scored = planned_selector(strategy).needs.scores and not uses_reranker
                 yield Plan(
                     strategy=strategy,
                     n=budget,
@@ -199,7 +200,7 @@ class _Planner:
         return slots
 
     def _summing_strategies(self) -> list[str]:
-        return [s for s in settling_strategies() if has_scores(self._problems) or not STRATEGIES[s].needs_scores]
+        return [s for s in settling_strategies() if has_scores(self._problems) or not planned_selector(s).needs.scores]
 
     def _weights(self) -> Iterator[tuple[str, bool, Sequence[FloatArray] | None]]:
         """Each strategy that a race works with, whether a reranker gives the scores, and the weights of the votes."""

@@ -12,6 +12,8 @@ import numpy as np
 from quorum.reranking.estimators.intervals import intervals, wilson_interval
 from quorum.reranking.naming import RERANKER, title
 from quorum.reranking.planning.bounds import simultaneous_lower
+from quorum.reranking.selector import Selector
+from quorum.reranking.selectors import SelectorOptions, make_selector
 from quorum.reranking.stopping.rules import parse_rule
 from quorum.reranking.strategies import VOTE
 from quorum.types import FloatArray
@@ -84,6 +86,11 @@ class Plan:
         if self.seconds is not None:
             return self.seconds
         return self.samples + self.samples_scored if self.total_tokens is None else self.total_tokens
+
+
+def planned_selector(strategy: str) -> Selector:
+    """What a server chooses with if it runs a plan with this strategy."""
+    return make_selector(SelectorOptions(strategy=strategy), has_scores=True)
 
 
 def with_bounds(plans: Sequence[Plan], *, confidence: float, seed: int) -> list[Plan]:

@@ -11,7 +11,7 @@ from quorum.reranking.estimators.intervals import compare, holm, verdict
 from quorum.reranking.grading import GradedProblem
 from quorum.reranking.planning.plans import Plan
 from quorum.reranking.stopping.replay import DEFAULT_ORDERS, random_orders
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, VOTE, build_clusters, by_index, choose
+from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, VOTE, build_clusters, by_index, choose
 from quorum.types import FloatArray
 
 POWER = 0.8
@@ -123,7 +123,7 @@ def _covariance_share(pairs: FloatArray) -> float | None:
 
 
 def _differences(problem: GradedProblem, chosen: Sequence[int], plans: Sequence[Plan]) -> list[float]:
-    """Whether each plan chooses correctly among some samples, minus the same for the vote."""
+    """Whether each plan chooses correctly among some samples, minus the same for the vote; 0 for other selectors."""
     candidates = [problem.candidates[i] for i in chosen]
     clusters = build_clusters(candidates, [problem.labels[i] for i in chosen])
     first_sample = min(candidate.sample for candidate in candidates)
@@ -140,4 +140,4 @@ def _differences(problem: GradedProblem, chosen: Sequence[int], plans: Sequence[
         return float(selection is not None and problem.is_correct(problem.label_of[selection.candidate.sample]))
 
     vote = is_right(VOTE, None)
-    return [is_right(plan.strategy, plan.k) - vote for plan in plans]
+    return [is_right(plan.strategy, plan.k) - vote if plan.strategy in STRATEGIES else 0.0 for plan in plans]

@@ -6,7 +6,7 @@ from typing import Any
 
 import yaml  # type: ignore[import-untyped]  # ships no types
 
-from quorum.reranking.planning.plans import Plan
+from quorum.reranking.planning.plans import Plan, planned_selector
 from quorum.reranking.strategies import STRATEGIES
 
 RERANKER_FILE = "reranker.json"
@@ -64,4 +64,4 @@ def missing(plan: Plan, source: Source) -> list[str]:
 
 
 def _needs_evaluator(plan: Plan) -> bool:
-    return STRATEGIES[plan.strategy].needs_scores and not plan.uses_reranker
+    return planned_selector(plan.strategy).needs.scores and not plan.uses_reranker

@@ -27,10 +27,17 @@ from quorum.server.app import create_app
 from quorum.server.settings import ServeSettings
 from tests.processes import wait_until
 from tests.recorded_models import RecordedModels, Shortest, demo_problems, load_recorded, rows_of
+from tests.tiny_models import save_tiny_model
+from tests.tiny_rewards import save_tiny_probe, save_tiny_reward
 
 SIZES = (1, 4, 64)
 NEW, OLD = "reranker.json", "first-reranker.json"
-EVALUATORS = ("none", "embedded", *(f"{method}embedded" for method in ASKING), NEW, OLD)
+FOLDERS: dict[str, Callable[[Path], Path]] = {
+    "verdict model": lambda folder: save_tiny_model(folder, max_position_embeddings=2048),
+    "reward model": lambda folder: save_tiny_reward(folder, "one label", max_position_embeddings=2048),
+    "probe": lambda folder: save_tiny_probe(folder, max_position_embeddings=2048),
+}
+EVALUATORS = ("none", "embedded", *(f"{method}embedded" for method in ASKING), *FOLDERS, NEW, OLD)
 COMPARING = (f"{COMPARE}embedded", OLD)
 FIRST_VERSION = {"kind": "reranker", "version": 1, "checks": {"share": {"weight": 2.0}, "tokens": {"weight": -1}}}
 
@@ -159,6 +166,7 @@ def cells(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], 
         def cell(kind: str) -> Cell:
             if kind not in found:
                 name = str(folder / kind) if kind in (NEW, OLD) else kind
+                name = str(FOLDERS[kind](folder / kind)) if kind in FOLDERS else name
                 load = RecordedModels(None if name == "none" else name)
                 app = create_app(ServeSettings(), load, preload=["tests.recorded_models"])
                 server = stack.enter_context(TestClient(app, base_url="http://localhost"))
@@ -298,7 +306,22 @@ def test_report_and_plan_measure_what_rerank_does(cells: Callable[[str], Cell], 
         assert len(values) == len(reported)
         for plan in (plan for plan in plans if (plan.strategy, plan.stop) == (name, None)):
             assert plan.accuracy == pytest.approx(sum(values) / len(values)), name
-    assert plans
+    assert {plan.strategy for plan in plans} >= {"maj1", "w.rr", *SELECTORS}
+
+
+def test_a_plan_with_a_registered_selector_can_be_run(cells: Callable[[str], Cell], tmp_path: Path) -> None:
+    """The right solution is the shortest and has one vote of four, so n samples contain it with a chance of n / 4."""
+    rows = [
+        {"id": str(i), "sample": j, "problem": f"{i} + 1?", "expected_answer": str(i + 1), "generation": text}
+        for i in range(100)
+        for j, text in enumerate([f"#### {i + 1}", *[f"It stays the same.\n#### {i}"] * 3])
+    ]
+    found = quorum.plan(cells("none").file(rows), target=0.9, reranker=False, generator="embedded")
+    accuracies = {plan.n: plan.accuracy for plan in found.plans if plan.strategy == Shortest.name}
+    assert accuracies == pytest.approx({n: n / 4 for n in accuracies}, abs=0.05)
+    found.save(tmp_path)
+    (solved,) = command("solve", cells("none").question, "--config", str(tmp_path / "serve.yaml"), "--json")
+    assert (solved["strategy"], solved["num_samples"]) == (Shortest.name, 4)
 
 
 def test_every_route_is_in_the_table(cells: Callable[[str], Cell]) -> None:

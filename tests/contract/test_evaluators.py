@@ -8,8 +8,6 @@ import pytest
 
 from quorum.errors import InputError
 from quorum.evaluator.asking import comparisons, written_verdicts
-from quorum.evaluator.data import CandidateGroup, GradedCandidate
-from quorum.evaluator.probe_training import train_probe
 from quorum.evaluator.reply_evaluator import LabelEvaluator
 from quorum.loading.models import load_evaluator
 from quorum.models import Evaluator
@@ -19,7 +17,7 @@ from quorum.models.scripted import ScriptedEngine
 from quorum.models.transformers_engine import TransformersEngine
 from tests.reward_server import RewardStandIn
 from tests.tiny_models import save_tiny_model
-from tests.tiny_rewards import KINDS, save_tiny_reward
+from tests.tiny_rewards import KINDS, save_tiny_probe, save_tiny_reward
 
 PROBLEM = "What is 3 + 4?"
 SOLUTIONS = ["3 + 4 = 7\n#### 7", "3 + 4 = 8\n#### 8", "First 3 + 4 = 7.\n\nSo the answer is 7."]
@@ -31,16 +29,6 @@ Make = Callable[[Path], Evaluator]
 
 def _tiny(folder: Path, card: ModelCard | None = None) -> Evaluator:
     return load_evaluator(str(save_tiny_model(folder, card=card)), device="cpu")
-
-
-def _probe(folder: Path) -> Evaluator:
-    model = save_tiny_model(folder / "model")
-    groups = [
-        CandidateGroup(str(i), f"{i} + 1?", (GradedCandidate(f"{i + 1}", True), GradedCandidate(f"{i}", False)))
-        for i in range(30)
-    ]
-    train_probe(groups, str(model), folder / "probe", device="cpu")
-    return load_evaluator(str(folder / "probe"), device="cpu")
 
 
 def _replies(prompt: str, seed: int) -> str:
@@ -69,7 +57,7 @@ EVALUATORS: dict[str, Make] = {
     "labels from an engine": lambda folder: LabelEvaluator(
         TransformersEngine(load_model(str(save_tiny_model(folder)), device="cpu"))
     ),
-    "probe": _probe,
+    "probe": lambda folder: load_evaluator(str(save_tiny_probe(folder)), device="cpu"),
     "written verdicts": lambda folder: written_verdicts(ScriptedEngine(_replies)),
     "comparisons": lambda folder: comparisons(ScriptedEngine(_preference)),
     **{
