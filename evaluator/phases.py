@@ -23,6 +23,7 @@ from quorum.training.logprobs import token_logprobs
 from quorum.training.models import context_length
 from quorum.training.session import Session
 from quorum.training.settings import OptimizerSection, RunSection
+from quorum.training.validation import live_model
 
 MAX_WARMUP_ROW = 2048  # tokens; the beginning of a long solution has pairs enough
 
@@ -71,6 +72,8 @@ class Planner:
         limits = (MAX_WARMUP_ROW, self.max_tokens, cost.max_nodes)
         size = min(limit for limit in limits if limit)
         pairs = MinimalPairs(solutions, self._verdict, max_tokens=size, can_merge=cost.max_nodes > 0, seed=recipe.seed)
+        if section.rivals and not self._session.process.is_dry:
+            pairs.rivals = self._session.process.map(partial(self._rivals, pairs), range(len(pairs)))
         loss = LossSection(steps=1.0)
         layouts = self._layouts(pairs.item, range(len(pairs)), loss)
         plan, run = self._plan(layouts), RunSection(epochs=section.epochs)
@@ -129,6 +132,13 @@ class Planner:
             f"{left_out}",
             figures={"num_candidates": num_candidates, "num_too_long": num_too_long},
         )
+
+    def _rivals(self, pairs: MinimalPairs, numbers: Sequence[int]) -> list[list[tuple[int, int]]]:
+        """They come from the model as the run starts, without added layers, so a resumed run finds the same."""
+        base: Any = self._session.base
+        added = base.base_model.layers[-self._recipe.added_layers :] if self._recipe.added_layers else ()
+        with live_model(self._session) as loaded, skipping(added):
+            return [pairs.find_rivals(number, loaded.model) for number in numbers]
 
     def _layouts(self, item_of: Callable[[Any], Item], things: Sequence[Any], loss: LossSection) -> list[Layout]:
         found = self._session.process.map(lambda own: [self._layout(item_of(each), loss) for each in own], things)

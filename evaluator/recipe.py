@@ -76,6 +76,10 @@ class WarmupSection(Section):
     limit: PositiveInt | None = Field(default=None, description="maximum number of solutions")
     epochs: PositiveFloat = Field(default=1.0, description="passes over the solutions; `run` counts only later steps")
     lr: PositiveFloat | None = Field(default=None, description="peak learning rate; that of `optimizer` if unset")
+    rivals: bool = Field(
+        default=False,
+        description="add the tokens that the model itself would write instead as wrong ones; for solutions in one style",
+    )
 
 
 class MergedBatchSection(BatchSection):

@@ -6,6 +6,8 @@ leaves of a token tree. After a token of the solution the model should prefer "c
 
 A wrong token is one that follows the same token elsewhere: in this problem and its solution, or in other solutions.
 That gives numbers of other steps, other operators and words, and answers that come too early, with any tokenizer.
+Most of these are far less likely than real mistakes. A *rival* is a harder one: the token that the model itself would
+write instead.
 """
 
 import random
@@ -14,8 +16,10 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 from functools import cache
 from itertools import pairwise
+from typing import Any
 
 import numpy as np
+import torch
 
 from quorum.evaluator.items import Item, step_reads
 from quorum.evaluator.verdict import VerdictTokens
@@ -28,6 +32,7 @@ LOCAL_SHARE = 0.5  # of the wrong tokens that come from the same text
 TRUNK_SHARE = 0.6  # of a row that a long solution may fill; its rest is left out
 NUM_COUNTED = 2000  # solutions in which successors are counted
 MAX_SEPARATE = 4  # wrong tokens per solution if each needs a row of its own
+MIN_RIVAL_LOGPROB = -10.0
 _MATH = re.compile(r"[\d+*/×÷^-]")
 
 
@@ -38,6 +43,9 @@ class MinimalPairs:
         solutions: (problem, solution).
         max_tokens: the size of a row.
         can_merge: whether the model can read token trees.
+
+    Attributes:
+        rivals: (place, token) for each solution, from `find_rivals`; empty to go without.
     """
 
     def __init__(
@@ -51,6 +59,7 @@ class MinimalPairs:
     ) -> None:
         self._solutions, self._verdict, self._seed = solutions, verdict, seed
         self._max_tokens, self._can_merge = max_tokens, can_merge
+        self.rivals: Sequence[Sequence[Sequence[int]]] = ()
         self._is_math = cache(lambda token: bool(_MATH.search(verdict.tokenizer.decode([token]))))
         counts = defaultdict[int, Counter[int]](Counter)
         for number in range(0, len(solutions), -(-len(solutions) // NUM_COUNTED)):
@@ -75,9 +84,10 @@ class MinimalPairs:
             local[before].append(token)
         chosen = [place for place in places if self._is_math(tokens[place]) or stream.random() < WORD_SHARE]
         room = self._max_tokens - len(tokens) if self._can_merge else MAX_SEPARATE
-        leaves = [
+        rivals = [(*tokens[:place], token) for place, token in self.rivals[number][:room]] if self.rivals else []
+        leaves = rivals + [
             (*tokens[:place], wrong)
-            for place in stream.sample(chosen, min(room, len(chosen)))
+            for place in stream.sample(chosen, min(room - len(rivals), len(chosen)))
             if (wrong := self._wrong(tokens[place - 1], tokens[place], local[tokens[place - 1]], stream)) is not None
         ]
         judged = [(0, place) for place in range(len(tokens))] + [(i, len(leaf) - 1) for i, leaf in enumerate(leaves, 1)]
@@ -86,6 +96,17 @@ class MinimalPairs:
             reads=reads_of(step_reads(judged, self._verdict), num_sums=2 * len(judged)),
             step_label_K=np.repeat([1, 0], [len(tokens), len(leaves)]),
         )
+
+    @torch.no_grad()
+    def find_rivals(self, number: int, model: Any) -> list[tuple[int, int]]:
+        """The likeliest other token at each place of a solution where one is likely at all, the likeliest first."""
+        tokens, places = self._tokens(number)
+        tokens_T = torch.tensor(tokens, device=model.device)
+        logits_PV = model(input_ids=tokens_T[None], use_cache=False).logits[0, places.start - 1 : places.stop - 1]
+        right_P1 = tokens_T[places.start : places.stop, None]
+        logprob_P, token_P = logits_PV.float().log_softmax(-1).scatter_(1, right_P1, -torch.inf).max(-1)
+        found = sorted(zip(logprob_P.tolist(), places, token_P.tolist(), strict=True), reverse=True)
+        return [(place, token) for logprob, place, token in found if logprob > MIN_RIVAL_LOGPROB]
 
     def _tokens(self, number: int) -> tuple[TokenIds, range]:
         """A solution's verdict prompt, and the places of the solution and of the token that ends it."""

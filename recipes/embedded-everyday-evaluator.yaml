@@ -1,5 +1,5 @@
-# The evaluator for everyday questions that ships with Quorum. It starts from the one for stories. Run by
-# recipes/embedded.sh.
+# The reader for everyday questions: the frozen layers of their embedded evaluator. It starts from the one for stories.
+# Run by recipes/embedded.sh.
 model:
   from: evaluator/model
   attention: eager  # faster than sdpa on CPUs at these lengths

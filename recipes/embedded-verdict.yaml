@@ -1,7 +1,8 @@
-# An embedded evaluator, after its warm-up. The step labels say on which line a sample goes wrong, which makes the
-# scores of different problems comparable. Run by recipes/embedded-evaluators.sh, which also makes the data.
+# An embedded evaluator, after its first warm-up. A second one has harder pairs. The step labels say on which line a sample
+# goes wrong, which makes the scores of different problems comparable. Run by recipes/embedded-evaluators.sh.
 model: {from: warmup/model}
 added_layers: 2
+warmup: {paths: [references.jsonl], rivals: true, limit: 3000, epochs: 2, lr: 0.002}
 data: {paths: [graded-samples.jsonl], references: graded.jsonl, max_candidates: 8}
 loss: {cross_entropy: 1.0, listwise: 1.0, steps: 2.0}
 batch: {tokens: 2048}

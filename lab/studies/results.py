@@ -37,6 +37,7 @@ STUDY_SCORES = {
     PROBE: "from nine tenths of all",
     "model_accuracy": "accuracy of the solution's model on other problems",
 }
+ADDED_LAYERS = {"warmed_up": "two added layers, with the warm-up", "not_warmed_up": "the same without"}
 GENERATORS = {
     "mistral": "Mistral 7B",
     "llama": "LLaMA 7B and 13B",
@@ -78,15 +79,26 @@ def probes() -> Iterator[str]:
 
 
 def trained() -> Iterator[str]:
-    """A trained evaluator and the probe on the same problems."""
+    """Trained evaluators and the probe on the same problems."""
     evaluated = graded(STUDY / "evaluator.jsonl.gz", PROBE)
     probed = same_problems(graded(STUDY / "mistral.jsonl.gz", PROBE), evaluated)
     yield "| evaluator | AUROC within problems | W.RR | RR.All | AUROC among whole answers |"
     yield "| --- | --- | --- | --- | --- |"
-    for name, problems in (("trained model", evaluated), ("probe", probed)):
+    layers = {name: all_scored(graded(STUDY / "evaluator.jsonl.gz", field)) for field, name in ADDED_LAYERS.items()}
+    for name, problems in (*layers.items(), ("all weights, no warm-up", evaluated), ("probe", probed)):
         whole = score_quality([with_whole_answers(problem) for problem in problems])
         assert whole is not None
         yield f"| {name} | {quality_and_gains(problems)} | {whole.auroc_within:.2f} |"
+
+
+def all_scored(problems: Sequence[GradedProblem]) -> list[GradedProblem]:
+    """Give equal scores where all solutions are right or all wrong. No score matters there, so none was computed."""
+    return [
+        problem
+        if len(set(problem.is_right)) > 1
+        else replace(problem, candidates=tuple(replace(c, score=0.5) for c in problem.candidates))
+        for problem in problems
+    ]
 
 
 def is_whole(answer: str | None) -> bool:

@@ -26,6 +26,7 @@ from quorum.samples.chat import bare_solution
 
 NAME, EVERYDAY = "embedded", "everyday-"
 SAMPLES_AT_A_TIME = 128
+NUM_ADDED_LAYERS = 2  # of the evaluators; see recipes/embedded-warmup.yaml
 TRIAL = SamplingParams(temperature=0, max_tokens=200)
 
 
@@ -259,7 +260,13 @@ class EmbeddedEvaluator:
 
 
 class LikelihoodEvaluator(EmbeddedEvaluator):
-    """Scores solutions by their likelihood under a model that learned correct solutions only."""
+    """Scores solutions by their likelihood under an evaluator's frozen layers, which learned correct solutions only."""
+
+    def __init__(
+        self, folder: Path, *, prompt: VerdictPrompt, calibrate: Callable[[float], float] | None = None
+    ) -> None:
+        super().__init__(folder, prompt=prompt, calibrate=calibrate)
+        self.model = replace(self.model, layers=self.model.layers[:-NUM_ADDED_LAYERS])
 
     def _raw_scores(self, problem: str, solutions: set[str]) -> dict[str, float]:
         head = self._tokenizer.encode(self._prompt.head(problem))
@@ -281,7 +288,7 @@ class EmbeddedEvaluators:
     """Lets the evaluator score a solution that belongs to the generator of its problem.
 
     Args:
-        evaluators: one for each generator.
+        evaluators: one for each generator, and last one for unknown kinds of problems.
         phrases: what the generators learned.
     """
 
@@ -293,12 +300,11 @@ class EmbeddedEvaluators:
 
     @classmethod
     def load(cls, models: Path, *, calibrated: bool = True) -> Self:
-        evaluators = []
-        for folder in _folders(models, "evaluator"):
+        evaluators, folders = [], _folders(models, "evaluator")
+        for kind, folder in (*((EmbeddedEvaluator, each) for each in folders), (LikelihoodEvaluator, folders[-1])):
             card = read_card(folder)
             calibration = calibration_of(card, name=str(folder)) if calibrated else None
             calibrate = calibration.scores if calibration else None
-            kind = LikelihoodEvaluator if card and card.score == "likelihood" else EmbeddedEvaluator
             evaluators.append(kind(folder, prompt=VerdictPrompt.from_card(card), calibrate=calibrate))
         return cls(evaluators, [read_phrases(folder / PHRASES) for folder in _folders(models, "generator")])
 

@@ -103,6 +103,13 @@ def test_a_killed_run_resumes_with_the_same_results(
     ]
 
 
+def test_the_evaluator_can_warm_up_added_layers(folder: Path) -> None:
+    assert main([*COMMAND, "--set", "evaluator.added_layers=2", "--set", "evaluator.warmup={limit: 8}"]) == 0
+    card = json.loads((folder / "out/evaluator/quorum.json").read_text())
+    assert card["figures"]["num_minimal_pairs"] > 0
+    assert json.loads((folder / "out/generator/config.json").read_text())["num_hidden_layers"] == 3
+
+
 def check_comparison(content: dict[str, Any]) -> None:
     assert [(c["a"], c["b"]) for c in content["comparisons"]] == [
         ("sequence", "control"),

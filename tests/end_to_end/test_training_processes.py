@@ -104,6 +104,15 @@ def test_joint_losses_of_an_evaluator_are_the_same_as_with_one_process(folder: P
     assert metrics(folder / "joint", "loss") == pytest.approx(losses, abs=1e-4 * losses[0])
 
 
+def test_added_layers_warm_up_on_a_sharded_model(folder: Path) -> None:
+    start, warm = load_file(folder / "long" / "model.safetensors"), weights(folder / "warm")
+    assert all(torch.equal(weight, warm[name]) for name, weight in start.items())
+    assert any(name.startswith("model.layers.3.") for name in warm)
+    assert metrics(folder / "warm", "warmup_loss")
+    losses = metrics(folder / "warm", "loss")
+    assert losses[-1] < losses[0]
+
+
 def test_sharded_adapters_in_bf16_are_merged(folder: Path) -> None:
     start, merged = load_file(folder / "start" / "model.safetensors"), weights(folder / "adapters")
     changed = {

@@ -32,9 +32,9 @@ def train(name: str, *, stage: int, precision: str = "fp32", **changes: Any) -> 
     module.train(check_recipe(SsftRecipe, fields, name), Path(name))
 
 
-def train_evaluator(name: str) -> None:
-    fields = json.loads(Path("evaluator.json").read_text())
-    fields["run"] |= {"deepspeed": {"zero_optimization": {"stage": 2}}}
+def train_evaluator(name: str, *, stage: int, **changes: Any) -> None:
+    fields = {**json.loads(Path("evaluator.json").read_text()), **changes}
+    fields["run"] |= {"deepspeed": {"zero_optimization": {"stage": stage, "stage3_param_persistence_threshold": 0}}}
     quorum.evaluator.train.train(check_recipe(EvaluatorRecipe, fields, name), Path(name))
 
 
@@ -89,7 +89,8 @@ def main() -> None:
     logprobs.LOGITS_PER_CHUNK = 400 * 150  # so that processes have different numbers of chunks
     for stage in (0, 2, 3):
         train(f"zero{stage}", stage=stage)
-    train_evaluator("joint")
+    train_evaluator("joint", stage=2)
+    train_evaluator("warm", stage=3, added_layers=2, warmup={"limit": 3, "rivals": True}, loss={"cross_entropy": 1.0})
     validation = {"path": "validation.jsonl", "every": 99, "max_tokens": 2}  # one process has nothing to sample
     train("adapters", stage=3, precision="bf16", lora={"rank": 4}, validation=validation)
     setattr(module, "seed_step", interrupted_after(5))  # noqa: B010

@@ -1,6 +1,7 @@
 """What is read of a problem: the verdicts on steps, the candidates in use, and the minimal pairs of the warm-up."""
 
 import pytest
+import torch
 
 from quorum.evaluator.data import CandidateGroup, GradedCandidate
 from quorum.evaluator.items import make_item
@@ -8,7 +9,7 @@ from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.evaluator.verdict import VerdictTokens, audit_labels
 from quorum.evaluator.warmup import MinimalPairs
 from tests.graded_samples import make_groups
-from tests.tiny_models import tiny_tokenizer
+from tests.tiny_models import tiny_model, tiny_tokenizer
 
 RIGHT = GradedCandidate("2 + 3 = 5\n5 * 4 = 20\n#### 20", True, steps=(True, True, True))
 WRONG = GradedCandidate("2 + 3 = 5\n5 * 4 = 24\n#### 24", False, steps=(True, False, False))
@@ -75,6 +76,18 @@ def test_every_digit_and_operator_of_a_solution_has_a_wrong_twin(splits_labels: 
     replaced = tokenizer.decode([trunk[len(leaf) - 1] for leaf in sorted(leaves, key=len)])
     assert [c for c in replaced if c in "0123456789+*"] == list("2+355*42020")
     assert item.step_label_K.tolist() == [1] * len(trunk) + [0] * len(leaves)
+
+
+def test_a_rival_is_the_likeliest_token_but_for_the_right_one() -> None:
+    pairs, model = minimal_pairs(), tiny_model("llama", tiny_tokenizer())
+    trunk, *plain = pairs.item(0).sequences
+    pairs.rivals = [pairs.find_rivals(0, model)]
+    assert len(pairs.rivals[0]) > 20
+    for place, token in pairs.rivals[0][:3]:
+        likeliest = model(torch.tensor([trunk[:place]])).logits[0, -1].topk(2).indices.tolist()
+        assert token == next(each for each in likeliest if each != trunk[place])
+        assert (*trunk[:place], token) in pairs.item(0).sequences
+    assert len(pairs.item(0).sequences) == 1 + len(plain) + len(pairs.rivals[0])
 
 
 def test_minimal_pairs_fit_into_a_row() -> None:

@@ -98,7 +98,11 @@ def test_merged_and_separate_rows_give_the_same_losses(make: Make, tmp_path: Pat
     assert runs[0] == pytest.approx(runs[1], rel=1e-4)
 
 
-WARM = {"warmup": {"limit": 6, "epochs": 2}, "added_layers": 2, "optimizer": {"algorithm": "muon", "warmup_steps": 1}}
+WARM = {
+    "warmup": {"limit": 6, "epochs": 2, "rivals": True},
+    "added_layers": 2,
+    "optimizer": {"algorithm": "muon", "warmup_steps": 1},
+}
 
 
 def interrupt(monkeypatch: pytest.MonkeyPatch, *, after: tuple[int, ...]) -> None:
@@ -155,6 +159,24 @@ def test_added_layers_leave_the_model_as_it_is(make: Make, architecture: str, tm
     assert score == pytest.approx(held_out.reward_model_score, abs=1e-4)
     again = train(make(architecture, model={"from": str(model)}, added_layers=2, validation=None), tmp_path / "again")
     assert AutoConfig.from_pretrained(again).num_hidden_layers == after.config.num_hidden_layers
+
+
+def test_added_layers_learn_the_same_from_states_of_any_size(make: Make, tmp_path: Path) -> None:
+    """A model whose states are 16 times as large computes the same, because each layer normalizes them."""
+    start = save_tiny_model(tmp_path / "start", max_position_embeddings=512, rms_norm_eps=1e-12)
+    model = AutoModelForCausalLM.from_pretrained(start)
+    model.lm_head.weight = torch.nn.Parameter(model.lm_head.weight.detach().clone())
+    model.config.tie_word_embeddings = False
+    found = []
+    for name, factor in (("small", 1), ("large", 16)):
+        for weight_name, weight in model.named_parameters():
+            weight.data *= factor if weight_name.split(".")[-2] in ("embed_tokens", "o_proj", "down_proj") else 1
+        model.save_pretrained(start)
+        optimizer = {"algorithm": "muon", "warmup_steps": 1, "clip": None}
+        sections = {**WARM, "optimizer": optimizer, "model": {"from": str(start)}, "validation": None}
+        train(make(**sections), tmp_path / name)
+        found.append(losses(tmp_path / name))
+    assert found[1] == pytest.approx(found[0], rel=0.01)
 
 
 def test_the_warm_up_works_without_token_trees_and_single_token_labels(make: Make, tmp_path: Path) -> None:

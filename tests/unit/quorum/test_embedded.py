@@ -80,6 +80,8 @@ def test_scores_like_transformers(kind: type[EmbeddedEvaluator]) -> None:
     right = "3 * 12 = 36\n36 - 5 = 31\n#### 31"
     solutions = ["7" * 768, right, right.replace("31", "32"), "3 + 12 = 15\n#### 15", ""]
     loaded = load_model(str(folder), device="cpu", dtype="fp32")
+    if kind is LikelihoodEvaluator:
+        del loaded.model.model.layers[-2:]
     reference = LikelihoodModel if kind is LikelihoodEvaluator else VerdictModel
     prompt = VerdictPrompt.from_card(read_card(folder))
     too_long, *expected = reference(Reader(loaded.model), loaded.tokenizer, prompt=prompt).scores(PROBLEM, solutions)

@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# Tables 2 and 3 of arXiv:2310.10047 with the embedded generator for stories: each strategy with both losses, and training
+# in sequence against its control. It goes on from recipes/embedded-evaluators.sh. If interrupted, run it again to resume.
+#   recipes/embedded-paper.sh FOLDER
+set -euo pipefail
+here=$(realpath "$(dirname "$0")")
+generator=$(python -c 'import importlib.resources as r; print(r.files("quorum.embedded") / "generator")')
+cd "${1:?the folder of recipes/embedded-evaluators.sh}/stories"
+[ -e generator-train.jsonl ] || quorum data arith --style fine --part 1/2 --seed 1 --limit 4000 -o generator-train.jsonl
+
+# The frozen layers of `own` are the generator, and it warms up on the generator's problems, so it knows no more.
+quorum train evaluator --config "$here/embedded-warmup.yaml" --set model.from="$generator" \
+  --set 'warmup.paths=[generator-train.jsonl]' --set warmup.limit=1500 -o own-warmup
+for start in own-warmup warmup; do
+  for loss in margin cross_entropy; do
+    name=${start%warmup}$loss
+    quorum train evaluator --config "$here/embedded-verdict.yaml" --set model.from=$start/model --set "loss={$loss: 1.0}" \
+      --set warmup=null --set run.epochs=1 -o "$name"
+    quorum score test-samples.jsonl --limit 300 --evaluator "$name/model" -o "$name-scored.jsonl"
+    quorum report "$name-scored.jsonl" -o "$name-report"
+  done
+done
+
+again() {
+  quorum train ssft --config "$here/embedded-again.yaml" --set model.from="$2" -o "$1"
+  quorum sample test.jsonl --limit 300 --generator "$1/model" --n 8 --greedy --temperature 1.0 --top-p 1.0 --max-tokens 400 \
+    --seed 14 -o "$1.jsonl"
+}
+again control "$generator"
+for loss in margin cross_entropy; do
+  again "sequence-$loss" "own-$loss/model"
+  quorum compare "sequence-$loss.jsonl" control.jsonl > "sequence-$loss.md"
+done
