@@ -78,7 +78,7 @@ class WarmupSection(Section):
     lr: PositiveFloat | None = Field(default=None, description="peak learning rate; that of `optimizer` if unset")
     rivals: bool = Field(
         default=False,
-        description="add the tokens that the model itself would write instead as wrong ones; for solutions in one style",
+        description="add what the model itself would write instead as wrong tokens; for solutions in one style",
     )
 
 
