@@ -38,9 +38,9 @@ def selectors_need_texts() -> bool:
 def _estimate(selector: Selector, problems: Sequence[GradedProblem], n: int, seed: int) -> Estimate:
     outcomes = [_outcomes(selector, problem, n, seed) for problem in problems]
     variance = sum(float(np.var(found, ddof=1)) / len(found) for found in outcomes if len(found) > 1)
-    estimator = "exact" if all(len(found) == 1 for found in outcomes) else "monte-carlo"
-    values_P = np.array([np.mean(found) for found in outcomes])
-    return Estimate(selector.name, n, None, values_P, estimator, variance**0.5 / len(problems))
+    is_exact = all(len(found) == 1 for found in outcomes)
+    values_P, error = np.array([np.mean(found) for found in outcomes]), variance**0.5 / len(problems)
+    return Estimate(selector.name, n, None, values_P, "exact" if is_exact else "monte-carlo", error)
 
 
 def _outcomes(selector: Selector, problem: GradedProblem, n: int, seed: int) -> list[bool]:
