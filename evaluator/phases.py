@@ -137,7 +137,7 @@ class Planner:
         """They come from the model as the run starts, without added layers, so a resumed run finds the same."""
         base: Any = self._session.base
         added = base.base_model.layers[-self._recipe.added_layers :] if self._recipe.added_layers else ()
-        with live_model(self._session) as loaded, skipping(added):
+        with skipping(added), live_model(self._session) as loaded:  # processes that wait must skip them too
             return [pairs.find_rivals(number, loaded.model) for number in numbers]
 
     def _layouts(self, item_of: Callable[[Any], Item], things: Sequence[Any], loss: LossSection) -> list[Layout]:

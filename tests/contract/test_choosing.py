@@ -321,7 +321,7 @@ def test_a_plan_with_a_registered_selector_can_be_run(cells: Callable[[str], Cel
     assert accuracies == pytest.approx({n: n / 4 for n in accuracies}, abs=0.05)
     found.save(tmp_path)
     (solved,) = command("solve", cells("none").question, "--config", str(tmp_path / "serve.yaml"), "--json")
-    assert (solved["strategy"], solved["num_samples"]) == (Shortest.name, 4)
+    assert (solved["strategy"], solved["usage"]["num_samples"]) == (Shortest.name, 4)
 
 
 def test_every_route_is_in_the_table(cells: Callable[[str], Cell]) -> None:

@@ -82,7 +82,7 @@ def test_a_rival_is_the_likeliest_token_but_for_the_right_one() -> None:
     pairs, model = minimal_pairs(), tiny_model("llama", tiny_tokenizer())
     trunk, *plain = pairs.item(0).sequences
     pairs.rivals = [pairs.find_rivals(0, model)]
-    assert len(pairs.rivals[0]) > 20
+    assert len(pairs.rivals[0]) == len(pairs._tokens(0)[1])  # a model with random weights finds every token likely
     for place, token in pairs.rivals[0][:3]:
         likeliest = model(torch.tensor([trunk[:place]])).logits[0, -1].topk(2).indices.tolist()
         assert token == next(each for each in likeliest if each != trunk[place])

@@ -45,7 +45,7 @@ def test_the_tokenizer_may_put_a_token_before_the_prompt() -> None:
 def test_right_and_wrong_solutions_differ() -> None:
     evaluator = load_evaluator("embedded", calibrated=False)
     assert isinstance(evaluator, EmbeddedEvaluators)
-    (row,) = arith_problems("test", limit=1)
+    (row,) = arith_problems("test", limit=1, style="fine")  # the evaluator judges only its generator's style
     prompt, solution = TEMPLATES["ChatML"].format(row.problem), str(row.solution)
     pairs = [_split(f"{prompt}{text}<|im_end|>", prompt) for text in (solution, f"{solution}1")]
     (right,), (wrong,) = (evaluator.score(problem, [solution]) for problem, solution in pairs)
