@@ -4,8 +4,8 @@ The first one starts by attending to the previous token, whose state holds the e
 attending to the token that looks most wrong. Training finds both patterns without this help, but takes many times as
 long. The result is the same architecture with more layers, and with biases in its attention if it allows them.
 
-The states of a trained model are large, 7 to 40 per number in those that we tried. What the new layers add to them is
-initialized and updated in that unit; otherwise it would be too small to change the verdict.
+A trained model has large hidden states: their RMS is 7 in the embedded models and 36 in SmolLM2-135M. The new layers'
+output matrices and their updates are scaled by it; otherwise they would be too small to change the verdict.
 
 Shapes: H hidden size, N nodes of a tree, R rows.
 """
@@ -67,7 +67,7 @@ def freeze_below(model: Any, num_layers: int, *, unit: float | None = None) -> N
     """Train only the last layers, and end the backward pass there.
 
     Args:
-        unit: the size of the frozen layers' states; measured if None.
+        unit: the RMS of the frozen layers' hidden states; measured if None.
     """
     layers = model.base_model.layers
     unit = unit or _state_rms(model, layers[-num_layers - 1])
@@ -80,7 +80,7 @@ def freeze_below(model: Any, num_layers: int, *, unit: float | None = None) -> N
 
 @torch.no_grad()
 def _state_rms(model: Any, layer: nn.Module) -> float:
-    """The size of the numbers that a layer returns, as a power of two, so that every device finds the same."""
+    """The RMS of a layer's output, rounded to a power of two so that every device gets the same value."""
     table, states = model.get_input_embeddings().weight, list[Tensor]()
     if table.is_meta or hasattr(table, "ds_id"):
         return USUAL_STATE_RMS

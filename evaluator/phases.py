@@ -134,7 +134,7 @@ class Planner:
         )
 
     def _rivals(self, pairs: MinimalPairs, numbers: Sequence[int]) -> list[list[tuple[int, int]]]:
-        """They come from the model as the run starts, without added layers, so a resumed run finds the same."""
+        """Find rivals with the starting weights and without the added layers, so that a resumed run gets the same."""
         base: Any = self._session.base
         added = base.base_model.layers[-self._recipe.added_layers :] if self._recipe.added_layers else ()
         with skipping(added), live_model(self._session) as loaded:  # processes that wait must skip them too

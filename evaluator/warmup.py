@@ -45,7 +45,7 @@ class MinimalPairs:
         can_merge: whether the model can read token trees.
 
     Attributes:
-        rivals: (place, token) for each solution, from `find_rivals`; empty to go without.
+        rivals: (place, token) for each solution, from `find_rivals`; empty if there are none.
     """
 
     def __init__(
@@ -99,7 +99,7 @@ class MinimalPairs:
 
     @torch.no_grad()
     def find_rivals(self, number: int, model: Any) -> list[tuple[int, int]]:
-        """The likeliest other token at each place of a solution where one is likely at all, the likeliest first."""
+        """(place, most likely wrong token) wherever that token is above MIN_RIVAL_LOGPROB, the most likely first."""
         tokens, places = self._tokens(number)
         tokens_T = torch.tensor(tokens, device=model.device)
         logits_PV = model(input_ids=tokens_T[None], use_cache=False).logits[0, places.start - 1 : places.stop - 1]

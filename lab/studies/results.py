@@ -84,7 +84,7 @@ def trained() -> Iterator[str]:
     probed = same_problems(graded(STUDY / "mistral.jsonl.gz", PROBE), evaluated)
     yield "| evaluator | AUROC within problems | W.RR | RR.All | AUROC among whole answers |"
     yield "| --- | --- | --- | --- | --- |"
-    layers = {name: all_scored(graded(STUDY / "evaluator.jsonl.gz", field)) for field, name in ADDED_LAYERS.items()}
+    layers = {name: all_scored(graded(STUDY / f"{file}.jsonl.gz", PROBE)) for file, name in ADDED_LAYERS.items()}
     for name, problems in (*layers.items(), ("all weights, no warm-up", evaluated), ("probe", probed)):
         whole = score_quality([with_whole_answers(problem) for problem in problems])
         assert whole is not None

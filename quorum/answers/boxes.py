@@ -154,10 +154,11 @@ _FIELD = re.compile(  # of a JSON object, with a string, a number or a list of n
     r'(?:"(?P<string>(?:[^"\\]|\\.)*+)"|(?P<value>\[[^\[\]"]*+\]|-?\d[\d.e+-]*+))',
     re.IGNORECASE | re.DOTALL,
 )
-_ACTION = re.compile(  # how agents hand in an answer, and verdicts in brackets
-    r"""(?<!\w)(?:Answer|Finish|final_answer)(?:\[([^\[\]\n]{1,200})\]|\((?:answer=)?(?:"([^"\n]{1,200})"|'([^'\n]{1,200})'"""
-    r"|(-?\d[\d.]{0,30}))\))|\[((?i:yes|no))\](?!\W{0,2}\s?(?:or|/)\s?\W?\[)"
-    r"(?<!(?i:or \[no\]))(?<!(?i:or \W\[no\]))(?<!(?i:/\[no\]))"
+_ACTION = re.compile(  # at the end of a line: how an agent hands in its answer, or a verdict that is not one of two
+    r"(?:(?<!\w)(?:Answer|Finish|final_answer)"
+    r"""(?:\[([^\[\]\n]{1,200})\]|\((?:answer=)?(?:"([^"\n]{1,200})"|'([^'\n]{1,200})'|(-?\d[\d.]{0,30}))\))"""
+    r"""|(?<!or )(?<!or \W)(?<!/)\[((?i:yes|no))\])(?=[ \t."'*`]{0,8}$)""",
+    re.MULTILINE,
 )
 _ACTION_HINTS = ("nswer(", "nswer[", "Finish", "es]", "o]", "ES]", "NO]")
 _MENTION = re.compile(r"\W{0,4}(?:and|to|or|\.\.\.)?\W{0,4}")  # "between <answer> and </answer>"
@@ -168,7 +169,7 @@ def find_tags(text: str, boxes: Sequence[Box]) -> list[Box]:
     """Find the contents of `<answer>`, `[ANSWER]` and GLM's `<|begin_of_box|>`, in order, outside of boxes.
 
     The field `answer` or `final_answer` of a JSON object counts as a tag, because APIs can ask for such objects. So do
-    the last action of an agent, `Finish[5]` or `Answer("C")`, and `[Yes]` or `[No]`, but not "[Yes] or [No]". Tags with
+    `Finish[5]`, `Answer("C")` and `[Yes]` at the end of a line, but not `Answer[0] = 3` or "[Yes] or [No]". Tags with
     another tag or a box inside, and placeholders (`<answer>...</answer>`), are skipped. A tag that is still open at the
     end of the last line counts, because many samplers stop at `</answer>` and leave it out.
     """

@@ -26,7 +26,6 @@ from quorum.samples.chat import bare_solution
 
 NAME, EVERYDAY = "embedded", "everyday-"
 SAMPLES_AT_A_TIME = 128
-NUM_ADDED_LAYERS = 2  # of the evaluators; see recipes/embedded-warmup.yaml
 TRIAL = SamplingParams(temperature=0, max_tokens=200)
 
 
@@ -266,7 +265,10 @@ class LikelihoodEvaluator(EmbeddedEvaluator):
         self, folder: Path, *, prompt: VerdictPrompt, calibrate: Callable[[float], float] | None = None
     ) -> None:
         super().__init__(folder, prompt=prompt, calibrate=calibrate)
-        self.model = replace(self.model, layers=self.model.layers[:-NUM_ADDED_LAYERS])
+        card = read_card(folder)
+        assert card is not None
+        assert card.recipe is not None
+        self.model = replace(self.model, layers=self.model.layers[: -card.recipe["added_layers"]])
 
     def _raw_scores(self, problem: str, solutions: set[str]) -> dict[str, float]:
         head = self._tokenizer.encode(self._prompt.head(problem))
@@ -288,7 +290,7 @@ class EmbeddedEvaluators:
     """Lets the evaluator score a solution that belongs to the generator of its problem.
 
     Args:
-        evaluators: one for each generator, and last one for unknown kinds of problems.
+        evaluators: one for each generator, then one for unknown kinds of problems.
         phrases: what the generators learned.
     """
 

@@ -22,6 +22,7 @@ _START = re.compile(  # after comments
     r"\s*(?:#[^\n]*\n\s*)*(?:```|import math\b|def |[A-Za-z_]\w*(?: ?, ?[A-Za-z_]\w*)* ?= ?[^=\s])"
 )
 _ANSWER = re.compile(r"^answer ?=(?!=)", re.MULTILINE)
+_ANS = re.compile(r"^ans ?=(?!=)", re.MULTILINE)
 _PRINT = re.compile(  # print(x), print("In total", x), print(f"In total {x:.2f} dollars")
     r"""^print\((?:f["'].*\{(?P<inside>[^{}:]+)[^{}]*\}[^{}\n]*["']|(?:"[^"\n]*",|'[^'\n]*',)?[ \t]*(?P<value>.+))\)"""
     r"[ \t]*(?:#.*)?$",
@@ -94,12 +95,12 @@ def is_program(text: str) -> bool:
 def program_in(text: str) -> str:
     """The program in a text: its last Markdown block that sets `answer`, or its last one, or all of it.
 
-    The answer is what the program prints last, if it does not set `answer`.
+    If it does not set `answer`, the answer is what it prints last, or else `ans`, as in Program of Thoughts.
     """
     program = _written(text)
     printed = [found["inside"] or found["value"] for found in _PRINT.finditer(program)]
     if not printed:
-        return program
+        return f"{program.rstrip()}\nanswer = ans" if _ANS.search(program) and not _ANSWER.search(program) else program
     program = _PRINT.sub("", program).rstrip()
     return program if _ANSWER.search(program) else f"{program}\nanswer = {printed[-1]}"
 

@@ -166,11 +166,12 @@ def _solutions(head: Head, taken: Mapping[str, Steps]) -> dict[str, Steps]:
 
 
 def _lists(samples: Column, one: Column, head: Head) -> bool:
-    """Whether a list has all samples of a problem, and another column only repeats the first or the chosen one."""
+    """Whether `one` only repeats a sample from the list in its own record, such as the first or the chosen one."""
     if scope_of(one.path) or not scope_of(samples.path):
         return False
     listed, repeated = (head.column(column.path, scope_of(samples.path)).texts for column in (samples, one))
-    return share(map(set(listed).__contains__, repeated)) > 0.5
+    in_own_list = {text for text, sample in zip(repeated, listed, strict=True) if text == sample}
+    return share(text in in_own_list for text in repeated) > 0.5
 
 
 def _is_beside(column: Column, others: Iterable[Column]) -> bool:

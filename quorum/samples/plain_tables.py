@@ -25,10 +25,6 @@ SOLVING, GRADING = ("generation", "predicted_answer"), ("expected_answer", "symb
 SHOWN = ("id", "problem", *SOLVING, *GRADING)
 _ONE_EACH = "No column holds the problems or their ids, so each row counts as a problem of its own."
 _NO_PROBLEMS = "no column is known to hold the problems"
-_RUN_PROGRAMS = (
-    "If a column has the result of each, name it with --field predicted_answer=NAME. To let Quorum run programs that "
-    'compute a variable `answer`, save them as `generation`, with `language`: "arithmetic".'
-)
 _THOUGHTS = re.compile(r"think|thought|reasoning|preview|short|trunc|clean|raw|extract")  # of the same samples
 
 
@@ -168,7 +164,7 @@ class PlainTable:
         return next((c for c in columns if is_flag(c) and c.has_grades and c not in found.values()), None)
 
     def _flag_notes(self, found: Found) -> list[str]:
-        """A note if such a column accepts far more samples than we do. The report compares grades that are read."""
+        """A note if an unread column of grades accepts far more samples than we do."""
         if "symbolic_correct" in found or (flag := self._unread_flag(found)) is None:
             return []
         trial = self._trial(found | {"symbolic_correct": flag})
@@ -195,8 +191,6 @@ class PlainTable:
         if trial.accuracy <= 1 - COPY and trial.num_problems >= MIN_PROBLEMS:
             rivals = [reading for reading in rivals if "expected_answer" in reading.columns]
             self._ask_about(rivals, named, f"hardly any answer in `{shown_keys([own.name])}` equals `{name}`.")
-            if own.has_programs and not named.keys() & {"predicted_answer", "symbolic_correct"}:
-                raise Unclear(f"`{shown_keys([own.name])}` holds programs, whose text has no answer. {_RUN_PROGRAMS}")
         layout, notes = self._checked(named)
         if trial.accuracy < COPY:
             return layout, [*notes, *self._flag_notes(named)]

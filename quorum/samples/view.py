@@ -28,7 +28,6 @@ MIN_PER_RECORD = 8  # samples that a record contributes, if it has them
 MAX_VARYING = 0.2  # share of problems whose samples differ in something that they should share
 MAX_ANSWER = 60  # characters; longer texts are solutions
 _PLURAL = re.compile(r"(?:s|correct)$", re.IGNORECASE)
-_CODE = re.compile(r"\s*(?:# |```|(?:def|return|import|from|for|while|if|else|print)\b|[a-z_]\w*\s*[-+*/]?=[^=]*$)")
 _WRAPPERS = (*TEXT, "message", "messages", "body", "turns", "parts", "user", "assistant")  # say little about a value
 
 
@@ -125,12 +124,6 @@ class Column:
         """The share of texts that explain or mark an answer, or ask for one, instead of being one."""
         texts = [text for text in self.texts if text]
         return share(map(_is_prose, texts[:: len(texts) // 50 + 1]))
-
-    @property
-    def has_programs(self) -> bool:
-        """Whether most texts are nothing but Python code."""
-        texts = ([line for line in text.splitlines() if line.strip()] for text in self.texts[:50] if text)
-        return share(len(lines) > 1 and all(map(_CODE.match, lines)) for lines in texts) > 0.5
 
     @property
     def is_long(self) -> bool:

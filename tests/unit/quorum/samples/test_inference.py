@@ -290,10 +290,23 @@ def test_a_list_of_all_samples_wins_over_the_one_that_was_chosen(tmp_path: Path)
     assert summary(grade_samples(save(tmp_path, nested(row)))) == (12, 48, ACCURACY)
 
 
-def test_programs_without_their_results_are_refused(tmp_path: Path) -> None:
-    rows = flat(lambda q, a, given: {"question": q, "gold": a, "response": f"# add them\nx = {given}\nans = x * 1"})
-    with pytest.raises(InputError, match="holds programs"):
-        grade_samples(save(tmp_path, rows))
+def test_a_solution_that_is_in_the_lists_of_other_problems_stays(tmp_path: Path) -> None:
+    rows = [
+        {
+            "question": f"{i} + 100?",
+            "gold": i + 100,
+            "response": text(f"{i + 100}"),
+            "outputs": [text(f"{i + 101}")] * 2,
+        }
+        for i in range(12)
+    ]
+    assert summary(grade_samples(save(tmp_path, rows))) == (12, 12, 1.0)
+
+
+@pytest.mark.parametrize("last_line", ["answer = x * 1", "ans = x * 1", "print(x * 1)"])
+def test_programs_in_a_plain_table_are_run(last_line: str, tmp_path: Path) -> None:
+    rows = flat(lambda q, a, given: {"question": q, "gold": a, "response": f"# add them\nx = {given}\n{last_line}"})
+    assert summary(grade_samples(save(tmp_path, rows))) == (12, 48, ACCURACY)
 
 
 def test_a_line_of_text_after_the_records_can_be_skipped(tmp_path: Path) -> None:
