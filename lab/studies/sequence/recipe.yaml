@@ -3,7 +3,7 @@
 generator:  # already trained; the third stage uses these settings
   model: {from: embedded, attention: eager}
   data: [{path: train.jsonl}]
-  validation: {path: validation.jsonl, limit: 50, max_tokens: 200, patience: 2}
+  validation: {path: validation.jsonl, limit: 100, max_tokens: 200, patience: 3}
   batch: {tokens: 1024}
   length: {max_tokens: 512, skip_too_long: true}
   run: {epochs: 1, precision: bf16}
@@ -17,6 +17,6 @@ evaluator:
   run: {epochs: 1, precision: bf16}
 again:  # at a constant rate, the control's steps do not depend on where the sequence stops
   max_steps: 200
-  validate_every: 20
+  validate_every: 25
   optimizer: {lr: 1.0e-4, schedule: constant, warmup_steps: 10, betas: [0.9, 0.98], weight_decay: 0.05}
-test: {problems: test.jsonl, limit: 60, num_samples: 8, max_tokens: 200}
+test: {problems: test.jsonl, limit: 150, num_samples: 8, max_tokens: 200}
