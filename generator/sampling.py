@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.errors import InputError
-from quorum.generator.methods.independent import SamplingPlan, sample_rows
+from quorum.generator.batch import SamplingPlan, sample_rows
 from quorum.generator.tally import SampleTally
 from quorum.models import Completion, Sampler, SamplingParams
 from quorum.problems import ProblemRow
@@ -56,7 +56,7 @@ def sample_file(
         partial(sample_rows, sampler, plan=plan, on_completion=on_completion),
         keeps_rows=True,
         keys=lambda problem: [(problem.id, sample) for sample in range(plan.rows_per_problem)],
-        may_stop_early=plan.stop is not None,
+        may_stop_early=plan.stop is not None or plan.num_rounds > 1,
         per_batch=plan.problems_per_batch,
         settings={"model": sampler.name, **(settings or {}), **_settings(problems, plan)},
         defaults=_settings((), SamplingPlan(num_samples=plan.num_samples, params=SamplingParams())),
@@ -77,10 +77,14 @@ def _check(problems: Sequence[ProblemRow], plan: SamplingPlan) -> None:
         raise InputError("the number of samples per problem and of problems per call must be at least 1.")
     if plan.stop is not None and any(problem.tests for problem in problems):
         raise InputError("--stop needs answers, but code has none until its tests have run. Leave it out.")
-    if plan.params.temperature == 0 and plan.rows_per_problem > 1:
+    if plan.num_rounds > 1 and (plan.stop is not None or plan.greedy):
+        raise InputError("--stop and --greedy are for independent samples. Leave them out, or --method.")
+    if plan.num_rounds > 1 and any(problem.tests for problem in problems):
+        raise InputError("--method needs answers, but code has none until its tests have run. Leave it out.")
+    if plan.params.temperature == 0 and plan.num_samples + plan.greedy > 1:
         raise InputError(
-            f"at temperature 0, all {plan.rows_per_problem} samples are the same. Use --n 1 without --greedy, or a "
-            "higher temperature."
+            f"at temperature 0, all {plan.num_samples + plan.greedy} samples are the same. Use --n 1 without --greedy, "
+            "or a higher temperature."
         )
 
 
@@ -97,4 +101,6 @@ def _settings(problems: Sequence[ProblemRow], plan: SamplingPlan) -> dict[str, A
         "keep_fields": plan.keep_fields,
         "problems_per_call": plan.problems_per_batch,  # other batches may round differently and change a token
         **({} if plan.stop is None else {"stop": str(plan.stop)}),
+        **({} if plan.num_rounds == 1 else {"method": plan.method.name, "rounds": plan.num_rounds}),
+        **({} if plan.critic is None else {"evaluator": plan.critic.name}),
     }

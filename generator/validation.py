@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.errors import InputError
-from quorum.generator.methods.independent import SamplingPlan, sample_rows
+from quorum.generator.batch import SamplingPlan, sample_rows
 from quorum.models.model_folder import ModelCard
 from quorum.models.transformers_engine import TransformersEngine
 from quorum.problems import ProblemRow, read_problems

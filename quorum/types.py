@@ -46,6 +46,8 @@ class Candidate:
         verdicts: the single checks whose mean is the score, if the evaluator made several; None where one failed.
         is_literal: the answer is no mathematics, such as a JSON value, and equals only the same text.
         columns: other numbers in the sample's row by name, such as the scores of further reward models.
+        round: from 0. Samples of later rounds have read earlier ones, so they are not independent.
+        parents: the samples that it has read.
     """
 
     sample: int
@@ -63,3 +65,5 @@ class Candidate:
     is_greedy: bool = False
     verdicts: tuple[float | None, ...] = ()
     is_literal: bool = False
+    round: int = 0
+    parents: tuple[int, ...] = ()

@@ -4,6 +4,7 @@ Python, files, the solver and the server all end in `candidate_set`, so the same
 """
 
 import math
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -11,6 +12,7 @@ from typing import Any
 
 from quorum.answers import Reading, as_asked, cluster, settle
 from quorum.answers.policy import Policy
+from quorum.answers.proofs import asks_for_proof
 from quorum.errors import InputError
 from quorum.programs.solutions import read_solution
 from quorum.reranking.clusters import Cluster, Order, build_clusters
@@ -62,7 +64,8 @@ def candidate_set(
     """The candidates among the samples of a problem, sorted and clustered.
 
     A sample that failed is no candidate, unless all did. Nor is a greedy sample beside sampled ones. A sample that was
-    cut off or has no answer is one: it joins no cluster, and so lowers the confidence.
+    cut off or has no answer is one: it joins no cluster, and so lowers the confidence. Of several rounds, only
+    one has candidates; see `last_round`.
 
     Args:
         labels: a cluster number for each sample, if the answers were compared already.
@@ -71,7 +74,7 @@ def candidate_set(
     """
     greedy = greedy_sample(samples)
     ordered = sorted(samples if readings is None else settled(samples, readings), key=lambda c: c.sample)
-    voters = [c for c in ordered if not c.has_failed and c.sample != greedy] or ordered
+    voters = last_round([c for c in ordered if not c.has_failed and c.sample != greedy] or ordered)
     if labels is None:
         labels = answer_labels(problem, voters, policy)
     else:
@@ -84,6 +87,24 @@ def candidate_set(
         labels=tuple(None if label is None else numbers.setdefault(label, len(numbers)) for label in labels),
         order=order or tie_order(0, problem, fallback=repr([c.answer for c in voters])),
     )
+
+
+def last_round(samples: list[Candidate]) -> list[Candidate]:
+    """The samples of the last round, unless it has under half as many answers as another, as when it was cut short."""
+    if not any(c.round for c in samples):
+        return samples
+    own = [c for c in samples if "round" in c.columns] or samples  # files may add samples of a run without rounds
+    counts = Counter(c.round for c in own if c.answer is not None) or Counter(c.round for c in own if not c.is_cut_off)
+    number = max((r for r, count in counts.items() if 2 * count >= max(counts.values())), default=0)
+    return [c for c in samples if c.round == number]
+
+
+def without_guesses(samples: CandidateSet) -> CandidateSet:
+    """If the problem asks for a proof, take back the answers that were read from its solutions."""
+    if not asks_for_proof(samples.problem):
+        return samples
+    candidates = tuple(replace(candidate, answer=None) for candidate in samples.candidates)
+    return replace(samples, candidates=candidates, labels=(None,) * len(candidates))
 
 
 def answer_labels(problem: str, candidates: Sequence[Candidate], policy: Policy) -> list[int | None]:

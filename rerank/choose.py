@@ -18,6 +18,8 @@ from quorum.types import Candidate
 if TYPE_CHECKING:
     from quorum.models import Evaluator
 
+LATER_ROUND = "The confidence is not calibrated, because the samples of a later round are not independent."
+
 
 @dataclass(frozen=True, slots=True)
 class Choice:
@@ -77,6 +79,7 @@ def choose_answer(
     max_risk: float | None = None,
     caveat: str | None = None,
     needs_reply: bool = False,
+    needs_solution: bool = False,
 ) -> Choice:
     """Choose among the candidates of one problem.
 
@@ -89,6 +92,7 @@ def choose_answer(
         max_risk: withhold the answer unless its calibrated risk is at most this.
         caveat: why the selector's calibration does not hold for the file of this problem.
         needs_reply: without a winner, name a `fallback`: the best-scored whole text. With `max_risk` there is none.
+        needs_solution: if no sample has an answer, that text wins, without a confidence. For methods with rounds.
     """
     selector = selector.for_problem(samples.problem)
     samples, scores, ranking, asked = _scored_and_ranked(selector, samples, scorer)
@@ -96,13 +100,14 @@ def choose_answer(
     if fell_back:
         selector = StrategySelector(STRATEGIES[VOTE])
         ranking = selector.rank(samples)
+    caveat = LATER_ROUND if samples.candidates[0].round else caveat
     if caveat is not None and ranking.confidence_kind == "calibrated":
         ranking = replace(ranking, confidence_kind="uncalibrated", caveat=caveat)
     if ranking.scores is not None:
         scores = {c.sample: score for c, score in zip(samples.candidates, ranking.scores, strict=True)}
         samples = samples.with_scores(scores)
     fallback = None
-    if needs_reply and not ranking.answers and max_risk is None:
+    if (needs_reply or needs_solution) and not ranking.answers and max_risk is None:
         replies = _possible_replies(samples)
         if scorer is not None and len(replies) > 1:
             scores = {**scores, **scorer.score(replies)}
@@ -111,7 +116,7 @@ def choose_answer(
     confidences = {answer.label: answer.confidence for answer in ranking.answers}
     clusters = [replace(cluster, confidence=confidences.get(label)) for label, cluster in enumerate(samples.clusters)]
     risk = _risk(ranking)
-    return Choice(
+    choice = Choice(
         strategy=selector.name,
         winner=_winner(ranking, clusters),
         clusters=tuple(largest_clusters(clusters, order=samples.order)),
@@ -130,6 +135,10 @@ def choose_answer(
         fallback=fallback,
         asked=asked,
     )
+    if needs_solution and not clusters and fallback and fallback.generation.strip() and not fallback.is_cut_off:
+        which = "one solution, which nothing has checked" if fallback.score is None else "the best-scored solution"
+        return replace(choice, winner=fallback, reason=None, explanation=f"There is no final answer. This is {which}.")
+    return choice
 
 
 def _scored_and_ranked(

@@ -8,7 +8,8 @@ from time import perf_counter
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from quorum.errors import InputError, QuorumError
-from quorum.models.capabilities import check_solutions, num_checks, scores_alone
+from quorum.models.capabilities import check_solutions, criticize, num_checks, scores_alone
+from quorum.models.protocols import Critique
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.scoring_rules import Call, PartialScores, replay_rule, score_by_rule
 from quorum.reranking.selector import Selector
@@ -78,6 +79,15 @@ class CachedScorer:
                 self._scores[text] = None if score is None or math.isnan(score) else score
             return {candidate.sample: self._scores[candidate.generation] for candidate in candidates}
         return {}
+
+    def criticize(self, candidates: Sequence[Candidate]) -> dict[int, Critique]:
+        """Critiques by sample; only those that arrived if the evaluator fails."""
+        critiques: dict[int, Critique] = {}
+        if self._evaluator is not None:
+            with self._attempt(len(candidates)):
+                for index, critique in criticize(self._evaluator, [(self._problem, c.generation) for c in candidates]):
+                    critiques[candidates[index].sample] = critique
+        return critiques
 
     def score_by_rule(self, rule: str, strategy: Strategy, samples: CandidateSet, *, k: int) -> PartialScores:
         """Make the calls that a scoring rule asks for. Without an evaluator, replay the candidates' own scores."""

@@ -4,10 +4,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from quorum.generator.methods import find_method
 from quorum.server.settings import ServeSettings
 
 WHOLE_TOKENS = 32_768  # for one sample of a reasoning model; Qwen3's card recommends this length
 TIMEOUT_S = 60.0
+PYTHON_S = 240.0  # for the calls of a sample
 SLOW_TOKENS_PER_S = 10  # of one sample on a busy server
 SLOW_CHARACTERS_PER_S = 4_000  # that an evaluator reads
 
@@ -72,11 +74,15 @@ def token_limit(settings: ServeSettings, model: Mapping[str, Any]) -> int:
 def solve_timeout_s(settings: ServeSettings, model: Mapping[str, Any], *, max_tokens: int, rounds: int = 1) -> float:
     """`timeout_s`, or a minute; for a reasoning model, long enough to write whole samples slowly.
 
+    The default is longer with Python, and for each later round and its critiques.
+
     Args:
         rounds: how many samples may follow each other, with a stopping rule.
     """
     whole_s = rounds * max_tokens / SLOW_TOKENS_PER_S if model["reasons"] else 0.0
-    return settings.timeout_s or max(TIMEOUT_S, whole_s)
+    method, num_rounds = find_method(settings.method, settings.rounds)
+    num_steps = num_rounds * (1 + method.needs_critiques)
+    return settings.timeout_s or num_steps * (max(TIMEOUT_S, whole_s) + PYTHON_S * settings.run_code)
 
 
 def score_timeout_s(settings: ServeSettings, num_characters: int) -> float:

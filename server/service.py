@@ -13,6 +13,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
+from quorum.generator.methods import find_method
 from quorum.server.cache import Cache
 from quorum.server.clients.admission import Admission
 from quorum.server.clients.api_keys import ApiKeys
@@ -89,7 +90,8 @@ class Service:
         limit = token_limit(self.settings, self.engine.sampling)
         if num_tokens > limit:
             raise HTTPException(422, f"n x max_tokens must be at most {limit}; got {num_tokens}.")
-        with context.caller.spending(num_tokens):
+        num_rounds = find_method(fields.get("method"), fields.get("rounds"))[1]
+        with context.caller.spending(num_rounds * num_tokens):
             async with _job(self.admission, self.engine, task, fields, deadline, has_limit=has_limit) as events:
                 if self.engine.is_ending:  # it has waited in the queue until now
                     raise ShuttingDown

@@ -9,6 +9,7 @@ from pydantic import Field
 
 from quorum.config import Section, load_recipe
 from quorum.errors import InputError
+from quorum.generator.methods import find_method
 from quorum.models.options import GeneratorOptions
 from quorum.reranking.scoring_rules import ScoringName
 from quorum.reranking.selector import selector_name
@@ -58,6 +59,9 @@ class ServeSettings(Section):
     sampling: GeneratorOptions = Field(
         GeneratorOptions(), description="Prompt and sampling, as in `quorum solve`. Requests may override some of it."
     )
+    run_code: bool = Field(False, description="Give each sample a Python interpreter in a sandbox.")
+    method: str | None = Field(None, description="`aggregate` or `refine`; null: independent samples.")
+    rounds: int | None = Field(None, ge=1, description="Most rounds of `method`, including the first; null: 3.")
     keys: tuple[KeySettings, ...] = Field((), description="API keys. Without any, only this machine has access.")
     open_to_all: bool = Field(False, description="Allow access from other machines without API keys.")
     hosts: tuple[str, ...] = Field(
@@ -129,6 +133,8 @@ def load_settings(path: Path | None, environment: Mapping[str, str], overrides: 
         raise InputError(
             "sampling.temperature is 0, so all samples are the same. Set default_n to 1, or raise the temperature."
         )
+    if find_method(settings.method, settings.rounds)[1] > 1 and settings.default_stop not in (None, NO_STOP):
+        raise InputError("default_stop needs independent samples. Remove it, or `method`.")
     if len({key.name for key in settings.keys}) < len(settings.keys):
         raise InputError("keys: two API keys have the same name. Rename one.")
     is_from_file = not any(override.startswith("evaluator=") for override in (*variables, *overrides))

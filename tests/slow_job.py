@@ -18,7 +18,7 @@ from functools import partial
 from pathlib import Path
 from random import Random
 
-from quorum.generator.methods.independent import SamplingPlan
+from quorum.generator.batch import SamplingPlan
 from quorum.generator.sampling import sample_file
 from quorum.models import Completion, Request, SamplingParams
 from quorum.problems import ProblemRow

@@ -19,9 +19,10 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from quorum.answers import cluster, extract_answer, is_correct
-from quorum.evaluator.generative.reply_evaluator import PARAMS, Questions, ReplyEvaluator, Verdicts, quoted, share
+from quorum.evaluator.generative.reply_evaluator import PARAMS, Questions, ReplyEvaluator, Verdicts, share
 from quorum.models.names import CLAIMS, COMPARE, NUM_VERDICTS, PROGRAMS, VERDICTS
-from quorum.models.protocols import Completion, Request, Sampler
+from quorum.models.prompts import quoted
+from quorum.models.protocols import Completion, Critique, Request, Sampler
 from quorum.programs.execution import execute, number_text
 from quorum.programs.solutions import program_in, read_answer
 from quorum.samples.fields.chat import bare_solution
@@ -122,6 +123,13 @@ class WrittenVerdicts(ReplyEvaluator):
         self, problems: Sequence[tuple[str, Sequence[tuple[str, int]]]]
     ) -> Iterator[tuple[int, list[float | None]]]:
         return self._answered([_ask_for_checks(problem, checks) for problem, checks in problems])
+
+    def critiques(self, solutions: Sequence[tuple[str, str]]) -> Iterator[tuple[int, Critique]]:
+        """The first check of each (problem, solution), with its text; see `quorum.models.capabilities.criticize`."""
+        requests = [_request(_VERDICT, problem=problem, solution=bare_solution(text)) for problem, text in solutions]
+        for reply in self.sampler.sample(requests, PARAMS) if requests else ():
+            num_tokens = reply.num_tokens + reply.num_prompt_tokens
+            yield reply.request, Critique(self._read(reply), reply.text.strip() or None, num_tokens)
 
 
 def _ask_for_checks(problem: str, checks: Sequence[tuple[str, int]]) -> Questions:

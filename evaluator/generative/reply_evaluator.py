@@ -27,7 +27,6 @@ PARAMS = SamplingParams(temperature=0.6, top_p=0.95, num_alternatives=5)
 
 # The colon tells a verdict from a sentence about one. The lengths are limited because replies may be hostile.
 _VERDICT = re.compile(r"\bverdict\W{0,9}:\W{0,20}(?:solution\W{1,9})?(\w+)", re.IGNORECASE)
-_MARKUP = re.compile(r"<(?=[|｜/a-z])|\[(?=/?INST\])", re.IGNORECASE)
 
 Verdicts = Sequence[float | None]
 """The probability of the positive verdict in each reply: 1 or 0 if only the word is known, None without a verdict."""
@@ -68,6 +67,10 @@ class ReplyEvaluator:
     num_unclear: int = field(default=0, init=False)
     _error: str | None = field(default=None, init=False)
     _lock: threading.Lock = field(default_factory=threading.Lock, init=False, repr=False)
+
+    def __reduce__(self) -> tuple[type, tuple[object, ...]]:
+        """A worker process gets it without the counts and their lock."""
+        return type(self), (self.sampler, self.method, self.ask, self.words)
 
     @property
     def name(self) -> str:
@@ -173,15 +176,6 @@ def _alternatives_at(words: Iterable[str], tokens: Sequence[tuple[str, Mapping[s
         if place < 0:
             return alternatives
     return {}
-
-
-def quoted(text: str) -> str:
-    """A solution or problem for a prompt that marks its parts with tags.
-
-    A space after each `<` that starts a tag keeps the text from ending its part of the prompt, and from containing the
-    special tokens of chat templates, such as `<|im_end|>`.
-    """
-    return _MARKUP.sub(lambda match: f"{match[0]} ", text)
 
 
 def share(wins: Sequence[float | None]) -> float | None:

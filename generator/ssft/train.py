@@ -8,7 +8,7 @@ from pathlib import Path
 from torch import Tensor
 from transformers import PreTrainedTokenizerBase
 
-from quorum.generator.methods.independent import SamplingPlan
+from quorum.generator.batch import SamplingPlan
 from quorum.generator.ssft.data import SsftData, learned_solutions, load_data, tokenizer_texts, trained_prompt
 from quorum.generator.ssft.recipe import SsftRecipe, ValidationSection
 from quorum.generator.validation import held_out_problems, ids_and_texts, pass_rate

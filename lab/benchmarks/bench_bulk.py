@@ -21,7 +21,7 @@ from statistics import median
 
 from lab.benchmarks.timing import options, print_ratio, take_turns
 from quorum import train_reranker
-from quorum.generator.methods.independent import SamplingPlan
+from quorum.generator.batch import SamplingPlan
 from quorum.generator.sampling import sample_file
 from quorum.models import Completion, Request, SamplingParams
 from quorum.problems.arith import arith_problems

@@ -15,7 +15,7 @@ from quorum.answers.guard import guarded
 from quorum.answers.marks import MAX_SOLUTION, find_answer, guess, last_firm
 from quorum.answers.phrases import chosen_letter
 from quorum.answers.policy import Policy
-from quorum.answers.thinking import solution_span, without_prompt, without_role
+from quorum.answers.thinking import solution_span, without_calls, without_prompt, without_role
 
 _CUT_OFF = frozenset({"length", "max_tokens", "max_output_tokens", "model_length", "error", "abort", "cancelled"})
 _FINISHED = frozenset({"stop", "eos", "eos_token", "end_turn", "stop_sequence"})
@@ -81,7 +81,7 @@ def read_sample(
         reasoning: what the model thought, if that is kept apart from `text`.
         last_number: whether a finished text that marks no answer gets the value in its conclusion.
     """
-    text = without_prompt(text)
+    text, ends_with_output = without_calls(without_prompt(text))
     start, end = solution_span(text)
     sample = _Sample(
         solution=without_role(text[max(start, end - MAX_SOLUTION) : end]),
@@ -91,7 +91,7 @@ def read_sample(
         policy=policy,
     )
     said = (finish_reason or "").lower()
-    is_cut_off = True if said in _CUT_OFF else False if said in _FINISHED else None
+    is_cut_off = True if said in _CUT_OFF or ends_with_output else False if said in _FINISHED else None
     if end < len(text):
         reading = sample.read(is_cut_off=is_cut_off, last_number=last_number)
         return reading if reading.answer is not None else sample.unfinished(text)

@@ -38,6 +38,7 @@ _PROMPT = re.compile(
     r"|(?:(?<=sentence｜>)[^<]{0,2000}+)?<｜User｜>)"
 )
 _PROMPT_END = re.compile(rf"(?:{REPLY_HEADER.pattern})(?:\s*<\|im_start\|>think\b)?|\n(?:assistant|model)\n")
+_CALL = re.compile(r"^```python\n(?:(?!^```).)*+```\n```output\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
 _TAIL = 4_000  # characters; most solutions after reasoning are shorter
 
 
@@ -63,6 +64,14 @@ def without_prompt(text: str) -> str:
     """Remove the prompt from a text that was decoded together with it, in a chat template."""
     reply = _PROMPT_END.search(text) if _PROMPT.match(text) else None
     return text[reply.end() :] if reply else text
+
+
+def without_calls(text: str) -> tuple[str, bool]:
+    """Remove blocks of Python with their outputs, and say whether the text ends with one."""
+    if "```output" not in text:
+        return text, False
+    parts = _CALL.split(text)
+    return "".join(parts), len(parts) > 1 and not parts[-1].strip()
 
 
 def _last_close(text: str, floor: int) -> int:

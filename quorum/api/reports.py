@@ -37,6 +37,7 @@ from quorum.reranking.report.folder import write_folder
 from quorum.reranking.report.markdown import report_blocks, to_markdown
 from quorum.reranking.report.report import Report, build_report, estimate_all
 from quorum.reranking.report.reranker import measure_reranker
+from quorum.reranking.report.rounds import FIRST_ROUND_ONLY, first_round, round_gains
 from quorum.reranking.report.runs import Run, graded_run, report_file, reported_run
 from quorum.reranking.stopping.replay import stopping_report
 from quorum.reranking.strategies import ALIASES, DEFAULT_K, DEFAULT_KS, DEFAULT_TOP_N, DEFAULT_TOP_NS
@@ -170,15 +171,19 @@ def report(
         excerpts=True,
         checksums=checksums,
         progress=progress,
+        allow_rounds=True,
         **options,
     )
     graded, num_excluded = _with_enough_samples(samples.graded, min_samples)
+    num_unused = samples.graded.num_samples - graded.num_samples
+    rounds = round_gains(graded.problems, seed=seed) if graded.has_rounds else ()
+    graded = replace(graded, problems=tuple(map(first_round, graded.problems))) if rounds else graded
     if progress:
         print(f"estimating on {counted(len(graded.problems), 'problem')}", file=sys.stderr, flush=True)
     settings: dict[str, Any] = {"ks": sorted(set(listed(k))), "top_ns": sorted(set(listed(top_n))), "seed": seed}
     estimates = estimate_all(graded, **settings)
     reranker = measure_reranker(graded.problems, estimates, seed=seed)
-    warnings = samples.warnings
+    warnings = samples.warnings + [FIRST_ROUND_ONLY] * bool(rounds)
     if num_excluded:
         warnings.append(f"Left out {counted(num_excluded, 'problem')} with fewer than {min_samples} samples.")
     result = build_report(
@@ -209,9 +214,8 @@ def report(
         reranker=reranker,
         **settings,
     )
-    num_unused = samples.graded.num_samples - graded.num_samples
     reading = samples.reading.without(num_unused, f"of problems with fewer than {min_samples}")
-    result = replace(result, reading=reading)
+    result = replace(result, reading=reading, rounds=rounds)
     if options.get("score") is not None:
         result = replace(result, score_quality=None)  # such a number ranks samples, but is not P(correct)
     return SampleReport(

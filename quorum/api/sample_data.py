@@ -17,7 +17,7 @@ from quorum.reranking.display.numbers import counted
 from quorum.reranking.grading.empty_samples import empty_notes, without_unfinished_end
 from quorum.reranking.grading.excerpts import QUICK_CHARS
 from quorum.reranking.grading.extract import GradingOptions
-from quorum.reranking.grading.grade import Graded, grade_rows
+from quorum.reranking.grading.grade import Graded, check_independent, grade_rows
 from quorum.reranking.grading.judge import Judge, default_cache
 from quorum.reranking.grading.misfits import Misfits
 from quorum.reranking.grading.references import cut_reference_notes, puzzle_notes, rounding_notes
@@ -181,6 +181,7 @@ def grade_samples(
     excerpts: bool | int = False,
     checksums: bool = True,
     progress: bool = False,
+    allow_rounds: bool = False,
     **options: Unpack[SampleOptions],
 ) -> GradedSamples:
     """Read samples and grade them.
@@ -192,6 +193,7 @@ def grade_samples(
         excerpts: keep what a reranker reads: of a few thousand samples, or up to this many characters.
         checksums: compute the SHA-256 of each file.
         progress: show progress on standard error.
+        allow_rounds: accept samples of later rounds, which are not independent.
         options: see SampleOptions.
 
     Raises:
@@ -221,6 +223,8 @@ def grade_samples(
     )
     if 0 < counts.num_rows == counts.num_blank:
         raise InputError(f"{counts.first_blank}. {RENAME}")
+    if not allow_rounds:
+        check_independent(graded)
     if not given.get("judge"):
         _check_references(graded)
     counts.add_notes(

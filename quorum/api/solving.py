@@ -13,6 +13,7 @@ from quorum.loading import models as load
 from quorum.loading.calibration import before_loading, load_calibrations
 from quorum.loading.generation import generation, generator_options
 from quorum.loading.local import LOCAL_N, is_local, local_race
+from quorum.loading.methods import check_method, critic_name, default_critic
 from quorum.models import Evaluator, Sampler
 from quorum.models.capabilities import for_request
 from quorum.models.options import Precision
@@ -62,6 +63,10 @@ class Solver:
             reranker or a calibrated evaluator.
         scoring: which solutions the evaluator scores; see `quorum.rerank`.
         device: for local models, such as `cpu` or `cuda:1`; a GPU by default if there is one.
+        run_code: give each sample a Python interpreter in a sandbox.
+        method: `independent` samples, the default; `aggregate` or `refine`, which write new solutions from earlier
+            ones. Without an evaluator, `refine` lets the generator criticize and score.
+        rounds: of `n` samples for `aggregate` and `refine`, including the first; 3 by default.
     """
 
     generator: str | Sampler = load.EMBEDDED
@@ -87,6 +92,9 @@ class Solver:
     max_risk: float | None = None
     scoring: str | None = None
     device: str | None = None
+    run_code: bool = False
+    method: str | None = None
+    rounds: int | None = None
     _lock: Lock = field(default_factory=Lock, init=False, repr=False)
 
     def solve(self, question: str | Problem) -> SolvedProblem:
@@ -151,9 +159,13 @@ class Solver:
             scoring=self.scoring,
             calibrations=load_calibrations(evaluator),
         )
-        if is_local(generator) and self.stop is None:
+        has_rounds = check_method(self.method, self.rounds, run_code=self.run_code)
+        if has_rounds:
+            solver.check_rounds(choosing, stop)
+        elif is_local(generator) and self.stop is None:
             stop = local_race(choosing, before_loading(evaluator))
-        selector = make_selector(choosing, before_loading(evaluator), stop=stop, num_samples=self.n)
+        judge = before_loading(evaluator or critic_name(self.method))
+        selector = make_selector(choosing, judge, stop=stop, num_samples=self.n)
         asked = generation(generator, generator_options(vars(self)))
         notes: tuple[str, ...] = () if asked.note is None else (asked.note,)
         num_samples = LOCAL_N if self.n is None and is_local(generator) else self.n
@@ -169,6 +181,7 @@ class Solver:
             precision = load.precision_for(evaluator, self.precision)
             evaluator = load.load_evaluator(evaluator, device=self.device, precision=precision, generator=generator)
             notes += load.evaluator_notes(evaluator)
+        evaluator = evaluator or default_critic(self.method, generator)
         options = solver.SolveOptions(
             **vars(choosing),
             num_samples=num_samples,
@@ -177,6 +190,9 @@ class Solver:
             seed=self.seed,
             stop=stop,
             notes=notes,
+            run_code=self.run_code,
+            method=self.method,
+            rounds=self.rounds,
         )
         return generator, evaluator, options
 
@@ -191,16 +207,17 @@ def solve(
     temperature: float | None = None,
     strategy: str | None = None,
     seed: int = 0,
+    run_code: bool = False,
 ) -> SolvedProblem:
     """Solve one problem. For several, use a `Solver`, which loads the models once and has more options.
 
     Args:
         question: the problem's text.
-        generator, evaluator, n, prompt, temperature, strategy, seed: see `Solver`.
+        generator, evaluator, n, prompt, temperature, strategy, seed, run_code: see `Solver`.
 
     Raises:
         InputError: an option is wrong, or there is no such model.
         QuorumError: every sample failed.
     """
-    solver = Solver(generator, evaluator, n=n, prompt=prompt, temperature=temperature, strategy=strategy, seed=seed)
-    return solver.solve(question)
+    options: dict[str, Any] = {"prompt": prompt, "temperature": temperature, "strategy": strategy, "seed": seed}
+    return Solver(generator, evaluator, n=n, run_code=run_code, **options).solve(question)

@@ -67,7 +67,7 @@ def run(args: argparse.Namespace) -> int:
     from quorum.loading.models import load_evaluator
     from quorum.models.model_folder import ModelCard, check_kind, is_reranker_file, local_folder, read_card, write_card
     from quorum.models.prompts import DEFAULT_VERDICT
-    from quorum.reranking.grading.grade import grade_rows
+    from quorum.reranking.grading.grade import check_independent, grade_rows
     from quorum.samples import read_rows
 
     if is_reranker_file(args.evaluator):
@@ -94,7 +94,9 @@ def run(args: argparse.Namespace) -> int:
         re_extract=args.re_extract,
         skip_unlabelled=args.skip_unlabelled,
     )
-    labelled = {graded.problem.id for graded in grade(rows).problems}  # finds bad input before the long scoring
+    unscored = grade(rows)  # finds bad input before the long scoring
+    check_independent(unscored)
+    labelled = {graded.problem.id for graded in unscored.problems}
     check_size(len(labelled))
     rows = [row for row in rows if row.id in labelled]
     evaluator = load_evaluator(str(args.evaluator), device=args.device, precision=args.precision, calibrated=False)

@@ -2,8 +2,9 @@
 
 import argparse
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
+from typing import Any
 
 from quorum.commands.files import check_not_read, print_counts
 from quorum.commands.grade import read_graded
@@ -94,7 +95,7 @@ def run(args: argparse.Namespace) -> int:
     counts = ReadCounts()
     if args.to in TRAINING_FORMATS:
         from quorum.models.prompts import SolutionPrompt
-        from quorum.problems.templates import PROMPTS
+        from quorum.problems.templates import PROMPTS, PYTHON_TOOL
 
         known = [SolutionPrompt.from_name(name) for name in PROMPTS]
 
@@ -104,7 +105,8 @@ def run(args: argparse.Namespace) -> int:
             seed=args.seed,
             template=SolutionPrompt.from_name(args.prompt or "problem").chat,
             prompts={} if args.prompt else {prompt.label(is_chat=True): prompt.chat for prompt in known},
-            render=None if args.template is None else _renderer(args.template),
+            tools=[PYTHON_TOOL],
+            **({} if args.template is None else _renderers(args.template)),
         )
         notes: set[str] = set()
         rows = _noting(read_graded(args, counts), options, notes, has_prompt=bool(args.prompt))
@@ -131,25 +133,27 @@ def _noting(rows: Iterable[Row], options: TrainingOptions, notes: set[str], *, h
         yield row
 
 
-def _renderer(model: str) -> Callable[[str, str, str | None], tuple[str, str]]:
-    """Puts a question and its reply into a model's chat template, as trainers expect texts.
+def _renderers(model: str) -> dict[str, Any]:
+    """The functions of `TrainingOptions` that put messages into a model's chat template, as trainers expect texts.
 
     They add the tokenizer's own first token themselves, and end-of-sequence unless the reply ends with it.
     """
     from quorum.models.loading import load_tokenizer
-    from quorum.models.replies import chat_texts
+    from quorum.models.replies import chat_texts, turn_texts
 
     tokenizer = load_tokenizer(model)
     if not tokenizer.chat_template:
         raise InputError(f"{model}: the model has no chat template. Leave out --template.")
     added = tokenizer.bos_token if tokenizer.bos_token_id in tokenizer("")["input_ids"] else ""
 
-    def render(question: str, solution: str, reasoning: str | None) -> tuple[str, str]:
-        prompt, reply = chat_texts(tokenizer, [("user", question)], solution, reasoning)
+    def trimmed(prompt: str, reply: str) -> tuple[str, str]:
         before, end, _ = reply.rpartition(tokenizer.eos_token)
         return prompt.removeprefix(added), before + end or reply
 
-    return render
+    return {
+        "render": lambda question, *reply: trimmed(*chat_texts(tokenizer, [("user", question)], *reply)),
+        "render_turn": lambda *turn: trimmed(*turn_texts(tokenizer, *turn)),
+    }
 
 
 def _check_no_training_options(args: argparse.Namespace) -> None:

@@ -240,7 +240,7 @@ def add_solving_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 SETTINGS = {  # option of `add_solving_arguments` -> its setting in the file
-    **{name: name for name in ("generator", "evaluator", "device")},
+    **{name: name for name in ("generator", "evaluator", "device", "run_code", "method", "rounds")},
     **{name: f"sampling.{name}" for name in GeneratorOptions.model_fields},
     **{name: f"default_{name}" for name in ("n", "strategy", "k", "top_n", "stop", "max_risk", "scoring", "seed")},
 }
@@ -438,6 +438,25 @@ def add_sampling_arguments(parser: argparse.ArgumentParser, *, n: int | None) ->
         group.add_argument(f"--{name.replace('_', '-')}", help=field.description, **_ARGUMENTS[name])
     group.add_argument("--seed", type=seed, default=0, help="random seed (default: 0)")
     add_device_argument(group)
+    group = parser.add_argument_group("methods")
+    group.add_argument(
+        "--run-code",
+        action="store_true",
+        default=None,
+        help="let the model calculate: each sample gets a Python interpreter with SymPy and NumPy, in a sandbox",
+    )
+    group.add_argument(
+        "--method",
+        metavar="NAME",
+        help="independent samples; aggregate, in which each new solution reads several earlier ones; or refine, in "
+        "which the best ones are rewritten with the evaluator's critiques (default: independent)",
+    )
+    group.add_argument(
+        "--rounds",
+        type=positive,
+        metavar="R",
+        help="most rounds of N samples for aggregate and refine, including the first (default: 3)",
+    )
 
 
 def json_object(text: str) -> dict[str, Any]:

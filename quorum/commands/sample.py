@@ -17,6 +17,7 @@ from quorum.commands.options import (
     add_generator_argument,
     add_limit_argument,
     add_sampling_arguments,
+    bulk_evaluator,
     chunk,
     chunk_output,
     opened_backend,
@@ -28,9 +29,9 @@ from quorum.reranking.display.numbers import counted
 from quorum.terminal import Progress, inert
 
 if TYPE_CHECKING:
-    from quorum.generator.methods.independent import SamplingPlan
+    from quorum.generator.batch import SamplingPlan
     from quorum.generator.tally import SampleTally
-    from quorum.models import Completion, Sampler
+    from quorum.models import Completion, Evaluator, Sampler
     from quorum.models.options import GeneratorOptions
     from quorum.problems import ProblemRow
     from quorum.reranking.stopping import VoteStop
@@ -71,26 +72,32 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="stop early on problems with a clear majority: lossless, anytime:0.05 or budget:0.05 (default: never)",
     )
     parser.add_argument(
-        "--run-code",
-        action="store_true",
-        help="run the Python code in a solution while it is written, in a sandbox, and show the output to the model",
+        "--evaluator",
+        metavar="MODEL",
+        help="for --method refine: verdicts:MODEL writes critiques, and other evaluators only pick the best solutions "
+        "(default: the generator writes them)",
     )
     add_bulk_arguments(parser)
 
 
 def run(args: argparse.Namespace) -> int:
-    from quorum.generator.methods.independent import SamplingPlan
+    from quorum.generator.batch import SamplingPlan
+    from quorum.generator.methods import find_method
     from quorum.generator.sampling import sample_file
     from quorum.loading.generation import generation, generator_options
+    from quorum.loading.methods import check_method
     from quorum.loading.models import check_option, model_digest
     from quorum.problems import read_problems
     from quorum.problems.examples import examples_file
-    from quorum.problems.templates import PROMPTS
     from quorum.runs.batches import chunk_size
     from quorum.runs.resuming import COMMAND
     from quorum.runs.shards import record_command
 
     check_option("--device", args.device, args.generator)
+    check_method(args.method, args.rounds, run_code=args.run_code)
+    method, num_rounds = find_method(args.method, args.rounds)
+    if args.evaluator is not None and not method.needs_critiques:
+        raise InputError("only --method refine uses --evaluator while it samples. To score samples: quorum score")
     part = chunk(args)
     output = chunk_output(args.output, part)
     check_file(output)
@@ -100,9 +107,7 @@ def run(args: argparse.Namespace) -> int:
     asked = generation(args.generator, options)
     if asked.note is not None:
         print(inert(asked.note), file=sys.stderr)
-    prompt = asked.prompt
-    if args.run_code and prompt.is_default:
-        prompt = replace(prompt, chat=PROMPTS["python"])
+    prompt = asked.prompt.for_python() if args.run_code else asked.prompt
     plan = SamplingPlan(
         num_samples=args.n,
         params=asked.params,
@@ -112,6 +117,8 @@ def run(args: argparse.Namespace) -> int:
         keep_fields=_names(args.keep_fields),
         problems_per_call=args.batch,
         stop=_stop(args),
+        method=method,
+        num_rounds=num_rounds,
     )
     settings: dict[str, Any] = {
         "model_files": model_digest(args.generator, "generator"),
@@ -119,6 +126,7 @@ def run(args: argparse.Namespace) -> int:
     }
     settings |= {name: value for name in ("chat", "precision") if (value := getattr(args, name)) is not None}
     sampler = _sampler(args)
+    plan = replace(plan, critic=_critic(args, sampler))
     total = chunk_size(len(problems), part, per_batch=plan.problems_per_batch) * plan.rows_per_problem
     progress = Progress(total, "samples", doing="sampling")
     with opened_backend(args, model=args.generator) as backend, progress:
@@ -131,7 +139,7 @@ def run(args: argparse.Namespace) -> int:
             progress.add(len(rows), tokens=sum(row.num_generated_tokens or 0 for row in rows))
 
         tally = sample_file(
-            _with_code(sampler) if args.run_code else sampler,
+            _with_python(sampler) if args.run_code else sampler,
             problems,
             output,
             plan=plan,
@@ -165,8 +173,8 @@ def _command(args: argparse.Namespace, options: "GeneratorOptions") -> dict[str,
     sampling = options.model_dump(exclude_none=True)
     sampling |= {} if options.prompt is None else {"prompt": absolute(options.prompt)}
     generator = AND.join(without_secrets(absolute(one)) for one in members(args.generator))
-    unserved = [flag for flag, value in (("--examples", args.examples), ("--run-code", args.run_code)) if value]
-    return {"generator": generator, "sampling": sampling, **({"unserved": unserved} if unserved else {})}
+    others = {"unserved": args.examples and ["--examples"], "run_code": args.run_code}
+    return {"generator": generator, "sampling": sampling, **{name: value for name, value in others.items() if value}}
 
 
 def _engine_defaults(sampler: "Sampler", plan: "SamplingPlan", tally: "SampleTally") -> dict[str, Any]:
@@ -211,14 +219,21 @@ def _sampler(args: argparse.Namespace) -> "Sampler":
     return WorkerGenerator(name, args.generator, args.device, args.precision, args.chat)
 
 
-def _with_code(sampler: "Sampler") -> "Sampler":
-    """The generator, with a sandbox for the code that it writes."""
-    from quorum.generator.methods.code_runner import CodeRunner
-    from quorum.programs.sandbox import check_available
-    from quorum.programs.testing import run_blocks
+def _with_python(sampler: "Sampler") -> "Sampler":
+    from quorum.generator.methods.python import WithPython
 
-    check_available()
-    return CodeRunner(sampler, run_blocks)
+    return WithPython(sampler)
+
+
+def _critic(args: argparse.Namespace, sampler: "Sampler") -> "Evaluator | None":
+    from quorum.loading.methods import default_critic
+    from quorum.loading.models import load_evaluator
+
+    if args.evaluator in (None, "none"):
+        return default_critic(args.method, sampler)
+    if uses_workers(args):
+        return bulk_evaluator(args, device=args.device)
+    return load_evaluator(args.evaluator, device=args.device, generator=sampler)
 
 
 def _names(text: str | None) -> tuple[str, ...] | None:
@@ -261,6 +276,8 @@ def _summary(tally: "SampleTally | None", plan: "SamplingPlan") -> str:
     parts = [f"{counted(tally.rows, 'sample')} of {counted(tally.problems, 'problem')}"]
     if plan.stop is not None:
         parts.append(f"{tally.rows / (tally.problems * plan.rows_per_problem):.0%} of the samples without --stop")
+    if plan.num_rounds > 1:
+        parts.append(f"{tally.rows / (tally.problems * plan.num_samples):.1f} rounds on average")
     if tally.graded:
         parts.append(f"{tally.correct / tally.graded:.1%} correct")
     parts += [f"{n:,} {what}" for n, what in ((tally.unanswered, "without an answer"), (tally.failed, "failed")) if n]

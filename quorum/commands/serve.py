@@ -57,7 +57,9 @@ def run(args: argparse.Namespace) -> int:
     ships_with_evaluator = settings.generator == EMBEDDED and has_embedded("evaluator")
     evaluator = settings.evaluator or (EMBEDDED if ships_with_evaluator else NONE)
     generator, evaluator = with_own_keys(settings.generator, evaluator)
-    models = NamedModels(generator, None if evaluator == NONE else evaluator, settings.device, settings.sampling)
+    models = NamedModels(
+        generator, None if evaluator == NONE else evaluator, settings.device, settings.sampling, settings.method
+    )
     check_option("--device", models.device, models.generator, models.evaluator)
     model_folder(models.generator, "generator")  # fail before the server starts
     if models.evaluator is not None:
@@ -73,8 +75,10 @@ def _with_defaults(settings: "ServeSettings", evaluator: str | None) -> "ServeSe
     """Refuse defaults with which every request would fail. For `local`, add its own, and download the model."""
     from quorum.loading.calibration import before_loading, load_calibrations
     from quorum.loading.local import LOCAL_N, LOCAL_TIMEOUT_S, is_local, local_race
+    from quorum.loading.methods import check_method, critic_name
     from quorum.reranking.options import SelectorOptions, make_selector
     from quorum.reranking.stopping import parse_rule
+    from quorum.solving.solver import check_rounds
 
     options = SelectorOptions(
         strategy=settings.default_strategy,
@@ -85,13 +89,17 @@ def _with_defaults(settings: "ServeSettings", evaluator: str | None) -> "ServeSe
         calibrations=load_calibrations(evaluator),
     )
     stop = None if settings.default_stop is None else parse_rule(settings.default_stop)
-    make_selector(options, before_loading(evaluator), stop=stop, num_samples=settings.default_n)
+    if has_rounds := check_method(settings.method, settings.rounds, run_code=settings.run_code):
+        check_rounds(options, stop)
+    make_selector(
+        options, before_loading(evaluator or critic_name(settings.method)), stop=stop, num_samples=settings.default_n
+    )
     if not is_local(settings.generator):
         return settings
     from quorum.models.llama_engine import prepare
 
     prepare()
-    race = local_race(options, before_loading(evaluator))
+    race = None if has_rounds else local_race(options, before_loading(evaluator))
     defaults = {"default_n": LOCAL_N, "default_stop": race and str(race), "timeout_s": LOCAL_TIMEOUT_S}
     unset = {name: value for name, value in defaults.items() if name not in settings.model_fields_set}
     return settings.model_copy(update=unset)

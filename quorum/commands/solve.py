@@ -19,6 +19,7 @@ from quorum.reranking.display.numbers import counted
 from quorum.terminal import inert
 
 PROBLEMS_AT_A_TIME = 16  # on a server
+_NEWER = ("run_code", "method", "rounds")  # options that the unfinished runs of earlier versions do not record
 Answer = tuple[str, bool | None]  # the line of a problem, and whether its answer is correct
 
 if TYPE_CHECKING:
@@ -120,6 +121,7 @@ def _settings(options: dict[str, Any], *, as_json: bool) -> dict[str, Any]:
     from quorum.models.remote.api_keys import recorded_name
 
     settings = {name: value for name, value in options.items() if name != "device"} | {"json": as_json}
+    settings = {name: value for name, value in settings.items() if value or name not in _NEWER}
     if settings["prompt"] is not None:
         settings["prompt"] = SolutionPrompt.from_name(settings["prompt"]).text  # a file may have changed
     settings["generator_files"] = model_digest(settings["generator"], "generator")
@@ -218,7 +220,7 @@ def _is_correct(row: "ProblemRow", solution: "Solution") -> bool | None:
     """Whether the answer is the expected one; None if there is no answer or none is expected."""
     from quorum.answers import is_correct
 
-    if row.expected_answer is None or solution.abstained:
+    if row.expected_answer is None or solution.answer is None:
         return None
     return is_correct(solution.answer, problem=row.problem, expected=row.expected_answer)
 
@@ -233,6 +235,6 @@ def _record(row: "ProblemRow", solution: "Solution", is_correct: bool | None) ->
 
 def _line(row: "ProblemRow", solution: "Solution", is_correct: bool | None) -> str:
     verdict = {True: "correct", False: f"wrong, expected {row.expected_answer}", None: ""}[is_correct]
-    answer = f"no answer: {solution.reason}" if solution.abstained else str(solution.answer)
+    answer = f"no answer: {solution.reason}" if solution.abstained else solution.answer or solution.solution or ""
     confidence = "" if solution.confidence is None else f"{solution.confidence:.2f}"
     return inert("\t".join(" ".join(part.split()) for part in (row.id, answer, confidence, verdict)).rstrip("\t"))

@@ -19,17 +19,20 @@ class NamedModels:
         generator, device: see `load_generator`.
         evaluator: see `load_evaluator`; None for majority voting.
         sampling: the generator's prompt and sampling parameters.
+        method: see `default_critic`.
     """
 
     generator: str
     evaluator: str | None
     device: str | None
     sampling: GeneratorOptions
+    method: str | None = None
 
     @explained_imports()
     def __call__(self) -> Models:
         from quorum.loading.calibration import load_calibrations
         from quorum.loading.generation import generation
+        from quorum.loading.methods import default_critic
         from quorum.loading.models import (
             check_option,
             evaluator_notes,
@@ -49,7 +52,7 @@ class NamedModels:
             precision=precision_for(self.generator, precision),
             chat=self.sampling.chat,
         )
-        evaluator = None
+        evaluator = default_critic(self.method, sampler)
         if self.evaluator is not None:
             evaluator = load_evaluator(
                 self.evaluator,

@@ -10,9 +10,11 @@ from typing import Any, TypeVar, cast
 from quorum.errors import QuorumError
 from quorum.loading.models import EMBEDDED, asked_model, is_model, is_remote, load_evaluator, load_generator
 from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
+from quorum.models.capabilities import criticize
 from quorum.models.names import COMPARE, NUM_VERDICTS, VERDICTS
 from quorum.models.options import Precision
-from quorum.models.protocols import CheckingEvaluator
+from quorum.models.protocols import CheckingEvaluator, Critique
+from quorum.models.remote.sample_tasks import Draw, DrawsInTasks
 from quorum.models.vllm_names import vllm_name
 from quorum.runs.gpus import visible_gpus
 from quorum.runs.pool import Pool
@@ -40,6 +42,14 @@ class WorkerGenerator:
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         return _generator(self).sample(requests, params)
 
+    @property
+    def has_slots(self) -> bool:
+        return is_remote(self.model)
+
+    def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
+        """Only for a model on a server; see `DrawsInTasks`."""
+        return cast(DrawsInTasks, _generator(self)).draw(request, sample, params)
+
 
 @dataclass(frozen=True, slots=True)
 class WorkerEvaluator:
@@ -64,6 +74,9 @@ class WorkerEvaluator:
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         return _evaluator(self).score(problem, solutions)
+
+    def critiques(self, solutions: Sequence[tuple[str, str]]) -> Iterator[tuple[int, Critique]]:
+        return criticize(_evaluator(self), solutions)
 
     @property
     def num_checks(self) -> int:

@@ -3,10 +3,15 @@
 Commands, the solver and the server call these functions instead of asking for an evaluator's class.
 """
 
+import itertools
+import math
 from collections.abc import Iterator, Sequence
-from typing import cast
+from typing import TYPE_CHECKING, cast
 
-from quorum.models.protocols import CheckingEvaluator, Evaluator, Sampler
+from quorum.models.protocols import CheckingEvaluator, Critique, Evaluator, Sampler
+
+if TYPE_CHECKING:
+    from quorum.models.remote.sample_tasks import DrawsInTasks
 
 
 def scores_alone(evaluator: object) -> bool:
@@ -55,6 +60,24 @@ def score_problems(
     else:
         for number, (problem, solutions) in enumerate(problems):
             yield number, evaluator.score(problem, solutions) if solutions else []
+
+
+def criticize(evaluator: Evaluator, solutions: Sequence[tuple[str, str]]) -> Iterator[tuple[int, Critique]]:
+    """(index of the problem and solution, its critique), in any order. By default a critique is only a score."""
+    if (critiques := getattr(evaluator, "critiques", None)) is not None:
+        yield from critiques(solutions)
+        return
+    for problem, group in itertools.groupby(enumerate(solutions), key=lambda item: item[1][0]):
+        indices, before = [index for index, _ in group], evaluator.num_tokens
+        scores = evaluator.score(problem, [solutions[index][1] for index in indices])
+        num_tokens = (evaluator.num_tokens - before) // len(indices)
+        for index, score in zip(indices, scores, strict=True):
+            yield index, Critique(None if score is None or math.isnan(score) else score, None, num_tokens)
+
+
+def draws_in_tasks(sampler: object) -> "DrawsInTasks | None":
+    """The generator, if its samples are tasks of the event loop."""
+    return cast("DrawsInTasks", sampler) if hasattr(sampler, "draw") and getattr(sampler, "has_slots", False) else None
 
 
 def is_up(sampler: object) -> bool:

@@ -29,10 +29,8 @@ class MixedSampler:
         return AND.join(sampler.name for sampler in self.samplers)
 
     @property
-    def is_threaded(self) -> bool:
+    def has_slots(self) -> bool:
         return all(isinstance(sampler, DrawsInTasks) for sampler in self.samplers)
-
-    has_slots = is_threaded
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         """See `Sampler`. Each completion's `provenance` names its model."""

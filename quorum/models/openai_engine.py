@@ -41,7 +41,7 @@ class OpenAIEngine:
             server has one random state for all requests, as `transformers serve` does.
     """
 
-    has_slots = is_threaded = True
+    has_slots = True
 
     def __init__(
         self,

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import os
+import re
 from bisect import bisect_left
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -22,6 +23,7 @@ from quorum.types import Solutions
 LABELS = (" correct", " incorrect")
 """The verdict labels. Each carries the space before it, which most tokenizers put into the word's token."""
 
+_MARKUP = re.compile(r"<(?=[|｜/a-z])|\[(?=/?INST\])", re.IGNORECASE)
 _VERDICT = (
     "Here is a math problem: {problem}. Here is a candidate solution: {solution}. The above candidate solution is"
 )
@@ -96,6 +98,10 @@ class SolutionPrompt:
         chat = PROMPTS["program"] if self.is_default else self.chat
         examples = _few_shot(self.name, "programs") if self.name in FEW_SHOT else self.examples
         return replace(self, chat=chat, examples=examples, solutions="programs")
+
+    def for_python(self) -> "SolutionPrompt":
+        """The prompt for a model that can run Python. Only the default one changes, and says so to chat models."""
+        return replace(self, chat=PROMPTS["python"]) if self.is_default else self
 
     def with_examples(self, examples: tuple[tuple[str, str], ...]) -> "SolutionPrompt":
         """The prompt with these solved problems, if there are any. A model that is shown programs writes programs."""
@@ -194,6 +200,15 @@ class VerdictPrompt:
 DEFAULT_VERDICT = VerdictPrompt()
 
 
+def quoted(text: str) -> str:
+    """A solution or problem for a prompt that marks its parts with tags.
+
+    A space after each `<` that starts a tag keeps the text from ending its part of the prompt, and from containing the
+    special tokens of chat templates, such as `<|im_end|>`.
+    """
+    return _MARKUP.sub(lambda match: f"{match[0]} ", text)
+
+
 def _few_shot(name: str, solutions: Solutions = "words") -> tuple[tuple[str, str], ...]:
     """The examples of a prompt in FEW_SHOT."""
     return read_examples(Path(__file__).parents[1] / "problems" / FEW_SHOT[name], solutions=solutions)
@@ -272,6 +287,8 @@ class PromptEncoder:
         others = params.extra_body.keys() - {TEMPLATE_OPTIONS}
         if others:
             raise InputError(f"a local model has no {', '.join(sorted(others))}. It reads only {TEMPLATE_OPTIONS}.")
+        if request.is_raw:
+            return EncodedPrompt(self._tokens(request.prompt, special=False), reasons=self.reasons)
         if not self.chat:
             return EncodedPrompt(self._tokens(request.prompt, special=True))
         text = self._chat_text(request.chat_messages, params.extra_body.get(TEMPLATE_OPTIONS, {}))

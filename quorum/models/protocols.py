@@ -85,6 +85,8 @@ class Request:
             them unchanged, instead of `messages`. Local models ignore them.
         on_text: called with the index of the seed and each new piece of text or reasoning, from any thread. It must not
             block. A sample that is drawn again after a failure starts over. Only engines for servers call it.
+        is_raw: `prompt` is in the model's chat format already, and may end within a reply. It is sent as plain text.
+            Hosted services refuse it, because some would put it into their template again.
     """
 
     prompt: str
@@ -94,6 +96,7 @@ class Request:
     slots: Slots | None = field(default=None, compare=False)
     api_messages: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
     on_text: Callable[[int, str], None] | None = field(default=None, compare=False)
+    is_raw: bool = False
 
     @property
     def chat_messages(self) -> list[dict[str, str]]:
@@ -135,6 +138,9 @@ class Completion:
         is_estimated: `num_tokens` is an estimate, because the server did not count them.
         tool_calls: the functions that the model calls. Such a completion ends with "stop", and may have no text.
         is_prompt_shared: another sample's request to the server carried the prompt, so this one sent no prompt tokens.
+        message: as the server sent it, if the request offered tools.
+        turns: if the model ran Python, its messages and the outputs in OpenAI's format; `text` shows them as blocks.
+        num_reread_tokens: tokens of the prompts of all turns after the first.
     """
 
     request: int
@@ -154,6 +160,18 @@ class Completion:
     is_estimated: bool = False
     tool_calls: tuple[ToolCall, ...] = ()
     is_prompt_shared: bool = field(default=False, compare=False)
+    message: Mapping[str, Any] | None = field(default=None, compare=False)
+    turns: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
+    num_reread_tokens: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Critique:
+    """What an evaluator says about a solution: its score, its reasons if it writes any, and the tokens that it took."""
+
+    score: float | None = None
+    text: str | None = None
+    num_tokens: int = 0
 
 
 class Sampler(Protocol):

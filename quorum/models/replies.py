@@ -1,5 +1,6 @@
 """The text that a model learns to write: its reasoning and its solution, in the form of its own chat template."""
 
+import json
 from collections.abc import Sequence
 from typing import Any
 
@@ -63,15 +64,35 @@ def chat_texts(
     return prompt, reply + (end_of_turn if found else "")
 
 
+def turn_texts(
+    tokenizer: Any, before: Sequence[dict[str, Any]], turn: dict[str, Any], tools: list[dict[str, Any]] | None
+) -> tuple[str, str]:
+    """Like `chat_texts`, for a turn of a conversation with Python. Calls are text, since some templates drop others."""
+    *messages, reply = ({"role": message["role"], "content": _with_calls(message)} for message in (*before, turn))
+    if "tool_calls" in str(tokenizer.chat_template) and "tool_calls" in turn:
+        prompt = _rendered(tokenizer, list(before), is_prompt=True, tools=tools)
+        whole = _rendered(tokenizer, [*before, turn], is_prompt=False, tools=tools)
+        if whole.startswith(prompt):
+            return prompt, whole[len(prompt) :]
+    _, text = chat_texts(tokenizer, [("user", messages[0]["content"])], reply["content"])
+    has_calls = "tool_calls" in str(tokenizer.chat_template)
+    return _rendered(tokenizer, list(before) if has_calls else messages, is_prompt=True, tools=tools), text
+
+
+def _with_calls(message: dict[str, Any]) -> str:
+    calls = (f"<tool_call>\n{json.dumps(call['function'])}\n</tool_call>" for call in message.get("tool_calls", ()))
+    return "\n".join(filter(None, [message["content"], *calls]))
+
+
 def _apart(text: str) -> tuple[str | None, str]:
     """The reasoning and the solution of a text that may have both. Reasoning that never ends stays as it is."""
     reasoning, solution = split_thinking(text)
     return (None, text) if reasoning is None or not solution.strip() else (reasoning, solution.lstrip())
 
 
-def _rendered(tokenizer: Any, messages: list[dict[str, str]], *, is_prompt: bool) -> str:
+def _rendered(tokenizer: Any, messages: list[dict[str, Any]], *, is_prompt: bool, **options: Any) -> str:
     try:
-        text: str = tokenizer.apply_chat_template(messages, add_generation_prompt=is_prompt, tokenize=False)
+        text: str = tokenizer.apply_chat_template(messages, add_generation_prompt=is_prompt, tokenize=False, **options)
     except Exception as error:  # templates are programs and can raise anything
         raise InputError(f"the model's chat template rejects the messages: {error}. Correct the rows.") from error
     return text

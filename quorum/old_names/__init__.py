@@ -17,7 +17,6 @@ NAMES = {
     "reasoning": "quorum",
     "reasoning.bulk": "quorum.runs",
     "reasoning.engines": "quorum.models",
-    "reasoning.engines.code_running": "quorum.generator.methods.code_runner",
     "reasoning.engines.server_replies": "quorum.models.remote.dialects",
     "reasoning.formats": "quorum.samples",
     "reasoning.formats.options": "quorum.samples.rows",

@@ -21,7 +21,7 @@ import quorum.generator.ssft.train
 from quorum.config import check_recipe, load_recipe, write_recipe
 from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.evaluator.scored_files import rows_to_score, score_file
-from quorum.generator.methods.independent import SamplingPlan
+from quorum.generator.batch import SamplingPlan
 from quorum.generator.sampling import sample_file
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.loading.generation import solution_prompt_of, with_stop

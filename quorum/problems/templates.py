@@ -1,6 +1,19 @@
 """The templates that turn a question into a prompt, and the way back."""
 
+from typing import Any
+
 PLACEHOLDER = "{problem}"
+PYTHON = "python"
+PYTHON_HINT = " To calculate, write code that prints the result in a ```python block. You will then see its output."
+PYTHON_TOOL: dict[str, Any] = {
+    "type": "function",
+    "function": {
+        "name": PYTHON,
+        "description": "Run Python code in a notebook that keeps its variables. You get what it prints and its last "
+        "expression. It has sympy, numpy and mpmath, no network, and 10 seconds per call.",
+        "parameters": {"type": "object", "properties": {"code": {"type": "string"}}, "required": ["code"]},
+    },
+}
 FEW_SHOT = {
     "gsm8k-4-shot": "gsm8k_examples.jsonl",
     "gsm8k-4-shot-fine": "gsm8k_fine_examples.jsonl",
@@ -12,8 +25,7 @@ PROMPTS = {
     "boxed": "{problem}\nPlease reason step by step, and put your final answer within \\boxed{}.",
     "solution": "Problem: {problem}\nSolution:\n",
     "problem": "{problem}",
-    "python": "{problem}\nPlease reason step by step, and put your final answer within \\boxed{}. To calculate, write "
-    "code that prints the result in a ```python block. You will then see its output.",
+    PYTHON: "{problem}\nPlease reason step by step, and put your final answer within \\boxed{}." + PYTHON_HINT,
     "program": "{problem}\nWrite a Python program that calculates the answer and stores it in the variable `answer`. "
     "Put one calculation on each line, and use only numbers, arithmetic and the module math. Write nothing else.",
     "code": "{problem}\n\nSolve this problem in Python. Write the complete program in one Markdown code block.",

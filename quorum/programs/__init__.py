@@ -1,6 +1,7 @@
 """Run Python programs that a model wrote, with the state after every step. Docs: docs/problems.md.
 
-Start with `execution.py`, the restricted interpreter. `sandbox.py` runs all other Python.
+Start with `execution.py`, the restricted interpreter. `sandbox.py` runs all other Python: with unit tests
+(`testing.py`), or call by call while a model writes (`interpreter.py`).
 """
 
 from quorum.programs.execution import Execution, Status, execute, trace

@@ -1,9 +1,11 @@
 """Processes that run any Python code under bubblewrap.
 
-A process sees the standard library and an empty folder that it can write to. It has no network, sees no other files or
-processes, and cannot start processes. Limits on time and memory are set inside; see `inside/limits.py`.
+A process sees the standard library, an interpreter also PACKAGES, and an empty folder that it can write to. It has no
+network, sees no other files or processes, and cannot start processes. Limits on time and memory are set inside; see
+`inside/limits.py`.
 """
 
+import importlib.util
 import os
 import platform
 import shutil
@@ -16,15 +18,20 @@ from functools import cache
 from pathlib import Path
 
 from quorum.errors import InputError
+from quorum.installation import install_command
 from quorum.programs.inside.limits import FILE_BYTES
 
+PACKAGES = ("sympy", "numpy", "mpmath")
 _PROBE_S = 60.0
 _PACKAGE = "quorum/programs/inside"  # its modules have the same names in the sandbox
 _MODULES = "/quorum"
-# System calls that start processes: machine -> (audit architecture, clone, clone3, others)
+# Sets of texts keep their order from run to run, and NumPy starts no thread for each core.
+_NOTEBOOK_VARIABLES = {"PYTHONHASHSEED": "0", "OPENBLAS_NUM_THREADS": "1", "PYTHONUTF8": "1"}
+# Machine -> (audit architecture, clone, clone3, other calls). These start a process (fork, vfork), hold memory outside
+# of its limit (shmget, semget, msgget, memfd_create), or let it outlive its parent (prctl).
 _CALLS = {
-    "x86_64": (0xC000003E, 56, 435, (57, 58)),
-    "aarch64": (0xC00000B7, 220, 435, ()),
+    "x86_64": (0xC000003E, 56, 435, (57, 58, 29, 64, 68, 319, 157)),
+    "aarch64": (0xC00000B7, 220, 435, (194, 190, 186, 279, 167)),
 }
 _CLONE_THREAD = 0x00010000
 _ALLOW, _EPERM, _ENOSYS = 0x7FFF0000, 0x00050001, 0x00050026
@@ -37,9 +44,51 @@ def start(module: str, *, stdin: int, stdout: int, keep: Sequence[int] = ()) -> 
         stdin, stdout: file descriptors, or subprocess.PIPE.
         keep: other file descriptors that the process may use, under the same numbers.
     """
+    return _start(_main_of(module), stdin=stdin, stdout=stdout, stderr=subprocess.DEVNULL, keep=keep)
+
+
+def start_notebook(connection: int, *, info: int) -> subprocess.Popen[bytes]:
+    """Start `inside/notebook.py` in a new sandbox that has PACKAGES.
+
+    Args:
+        connection: the file descriptor of its input and output.
+        info: bubblewrap writes JSON to this file descriptor, in which `child-pid` is the id of Python's process.
+    """
+    options = ["--as-pid-1", "--info-fd", str(info)]
+    for name, value in _NOTEBOOK_VARIABLES.items():
+        options += ["--setenv", name, value]
+    for folder in package_folders():
+        options += ["--ro-bind", str(folder), f"{_MODULES}/{folder.name}"]
+    streams = {"stdin": connection, "stdout": connection, "stderr": subprocess.DEVNULL}
+    return _start(_main_of("notebook"), **streams, keep=[info], options=options)
+
+
+def check_interpreter() -> None:
+    """Raise InputError, with the way to get it, if the sandbox or one of its packages is missing."""
+    check_available()
+    package_folders()
+
+
+@cache
+def package_folders() -> list[Path]:
+    """The folders of PACKAGES, and of the libraries that their wheels bring.
+
+    Raises:
+        InputError: a package is not installed.
+    """
+    folders: list[Path] = []
+    for name in PACKAGES:
+        spec = importlib.util.find_spec(name)
+        if spec is None or spec.origin is None:
+            raise InputError(f"--run-code needs the package {name}. Install it: {install_command('api')}")
+        folder = Path(spec.origin).parent
+        folders += filter(Path.is_dir, [folder, folder.with_name(f"{name}.libs")])
+    return folders
+
+
+def _main_of(module: str) -> str:
     name = f"{_PACKAGE.replace('/', '.')}.{module}"
-    code = f"import sys; sys.path.append({_MODULES!r}); from {name} import main; main()"
-    return _start(code, stdin=stdin, stdout=stdout, stderr=subprocess.DEVNULL, keep=keep)
+    return f"import sys; sys.path.append({_MODULES!r}); from {name} import main; main()"
 
 
 @cache
@@ -51,12 +100,12 @@ def check_available() -> None:
     """
     if platform.machine() not in _CALLS or sys.platform != "linux":
         raise InputError(
-            f"running code with unit tests needs Linux on x86_64 or aarch64; this is {sys.platform} on "
+            f"running a model's code needs Linux on x86_64 or aarch64; this is {sys.platform} on "
             f"{platform.machine()}. Run it in a Linux container or virtual machine."
         )
     if shutil.which("bwrap") is None:
         raise InputError(
-            "running code with unit tests needs bubblewrap, but there is no program `bwrap`. Install it, for example "
+            "running a model's code needs bubblewrap, but there is no program `bwrap`. Install it, for example "
             "with apt-get install bubblewrap."
         )
     probe = _start("pass", stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
@@ -75,13 +124,15 @@ def check_available() -> None:
         )
 
 
-def _start(code: str, *, stdin: int, stdout: int, stderr: int, keep: Sequence[int] = ()) -> subprocess.Popen[bytes]:
-    """Start Python in a new sandbox."""
+def _start(
+    code: str, *, stdin: int, stdout: int, stderr: int, keep: Sequence[int] = (), options: Sequence[str] = ()
+) -> subprocess.Popen[bytes]:
+    """Start Python in a new sandbox, with further options of bubblewrap."""
     with tempfile.TemporaryFile() as seccomp:
         seccomp.write(_no_processes())
         seccomp.seek(0)
         return subprocess.Popen(
-            [*_sandbox(seccomp.fileno()), "-I", "-S", "-B", "-c", code],
+            [*_sandbox(seccomp.fileno(), options), "-P", "-S", "-B", "-c", code],
             stdin=stdin,
             stdout=stdout,
             stderr=stderr,
@@ -92,7 +143,7 @@ def _start(code: str, *, stdin: int, stdout: int, stderr: int, keep: Sequence[in
         )
 
 
-def _sandbox(seccomp: int) -> list[str]:
+def _sandbox(seccomp: int, options: Sequence[str]) -> list[str]:
     """The command that starts Python in a sandbox, without Python's arguments."""
     python = Path(sys._base_executable).resolve()  # type: ignore[attr-defined]  # not the link in the virtual environment
     roots = [Path("/usr"), Path("/lib"), Path("/lib64"), Path("/lib32"), Path("/bin"), Path(sys.base_prefix).resolve()]
@@ -105,7 +156,8 @@ def _sandbox(seccomp: int) -> list[str]:
     bwrap = shutil.which("bwrap") or "bwrap"
     apart = ["--unshare-all", "--die-with-parent", "--new-session", "--cap-drop", "ALL", "--clearenv"]
     places = ["--dev", "/dev", "--size", str(2 * FILE_BYTES), "--tmpfs", "/tmp", "--chdir", "/tmp"]
-    return [bwrap, *apart, "--seccomp", str(seccomp), *binds, *places, str(python)]
+    read_only = ["--remount-ro", "/dev", "--remount-ro", "/"]  # both are in memory, without a limit
+    return [bwrap, *apart, "--seccomp", str(seccomp), *binds, *places, *options, *read_only, str(python)]
 
 
 def _no_processes() -> bytes:

@@ -91,6 +91,8 @@ def is_program(text: str) -> bool:
     """
     if _START.match(text) is None and text.find("```py", 0, MAX_REMARK) < 0:
         return False
+    if "```output" in text:  # it has run already, and its output is not an answer
+        return False
     if (words := _BLOCK.sub("", text).strip()) != text.strip() and not _is_remark(words):
         return False
     steps = [step for step in split(program_in(text)) if not is_blank(step)]

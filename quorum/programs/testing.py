@@ -140,40 +140,29 @@ def run_tests(
         "entry_point": problem.entry_point,
         "starter": problem.starter or "",
     }
-    found = _run("unit_tests", job, cpu_s=cpu_s, memory_bytes=memory_bytes)
+    found = _run(job, cpu_s=cpu_s, memory_bytes=memory_bytes)
     return ProgramResult(TIME_LIMIT) if found is None else ProgramResult(found["failure"], found["behavior"])
 
 
-def run_blocks(blocks: Sequence[str]) -> str:
-    """Run blocks of Python one after the other in a sandbox. Returns the output of the last one, or its error.
-
-    Raises:
-        InputError: bubblewrap is missing or does not work on this machine.
-    """
-    check_available()
-    found = _run("console", {"blocks": list(blocks)}, cpu_s=CPU_S, memory_bytes=MEMORY_BYTES)
-    return TIME_LIMIT if found is None else str(found["output"]).strip()
-
-
-def _run(module: str, job: dict[str, Any], *, cpu_s: int, memory_bytes: int) -> dict[str, Any] | None:
-    """Run a program in one sandbox and a module of `inside` that calls it in another.
+def _run(job: dict[str, Any], *, cpu_s: int, memory_bytes: int) -> dict[str, Any] | None:
+    """Run a program in one sandbox and its tests in another.
 
     Returns:
-        The result of the module; None if it ran out of time.
+        The result of the tests; None if they ran out of time.
     """
     requests, to_program = os.pipe()
     from_program, replies = os.pipe()
     with os.fdopen(requests, "rb"), os.fdopen(replies, "wb"):
         program = start("program", stdin=requests, stdout=replies)
     with os.fdopen(to_program, "wb"), os.fdopen(from_program, "rb"):
-        caller = start(module, stdin=subprocess.PIPE, stdout=subprocess.PIPE, keep=(to_program, from_program))
+        caller = start("unit_tests", stdin=subprocess.PIPE, stdout=subprocess.PIPE, keep=(to_program, from_program))
     limits = {"cpu_s": cpu_s, "memory_bytes": memory_bytes}
     job = {**job, "limits": limits, "requests": to_program, "replies": from_program}
     try:
         output, _ = caller.communicate(json.dumps(job).encode(), timeout=WALL_FACTOR * cpu_s)
         found: dict[str, Any] = json.loads(output)
         is_killed = ENDED in found.values() and program.wait(timeout=cpu_s) == KILLED
-    except (subprocess.TimeoutExpired, ValueError):  # without a result, the module itself was killed
+    except (subprocess.TimeoutExpired, ValueError):  # without a result, the tests themselves were killed
         return None
     finally:
         for process in (program, caller):

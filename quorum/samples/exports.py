@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import json
 import random
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -127,6 +128,8 @@ class TrainingOptions:
         prompts: the message for each name in the `prompt` field of samples.
         render: makes the texts of prompt and reply from question, solution and reasoning, in a model's chat template.
             Without it, records hold messages.
+        render_turn: the same for one turn of a sample that ran Python, from the messages before it and the tools.
+        tools: those that such samples were offered.
     """
 
     per_problem: int = 4
@@ -135,6 +138,8 @@ class TrainingOptions:
     template: str = "{problem}"
     prompts: Mapping[str, str] = field(default_factory=dict)
     render: Callable[[str, str, str | None], tuple[str, str]] | None = None
+    render_turn: Callable[[list[Record], Record, list[Record] | None], tuple[str, str]] | None = None
+    tools: list[Record] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -187,8 +192,45 @@ def _preferences(rows: Sequence[Row], options: TrainingOptions) -> Iterator[Reco
 
 def _sft(rows: Sequence[Row], options: TrainingOptions) -> Iterator[Record]:
     for row in _correct(rows, options)[: options.per_problem]:
-        prompt, completion = _exchange(_question(rows, row, options), row, options)
-        yield {"prompt": prompt, "completion": completion}
+        question, turns = _question(rows, row, options), turns_of(row)
+        if not turns:
+            prompt, completion = _exchange(question, row, options)
+            yield {"prompt": prompt, "completion": completion}
+        # One record per turn, so that outputs stand only in prompts, and no trainer teaches the model to invent them.
+        for place in (place for place, turn in enumerate(turns) if turn["role"] == "assistant"):
+            yield _turn_record([{"role": "user", "content": question}, *turns[:place]], turns[place], turns, options)
+
+
+def _turn_record(before: list[Record], turn: Record, turns: Sequence[Record], options: TrainingOptions) -> Record:
+    tools = options.tools if _calls_tools(turns) else None
+    if options.render_turn is not None:
+        return dict(zip(("prompt", "completion"), options.render_turn(before, turn, tools), strict=True))
+    return {"prompt": before, "completion": [turn], **({"tools": tools} if tools else {})}
+
+
+def _calls_tools(turns: Sequence[Record]) -> bool:
+    return any("tool_calls" in turn or "<tool_call>" in turn["content"] for turn in turns)
+
+
+def turns_of(sample: Row) -> list[Record]:
+    """The messages of a sample that ran Python, as chat templates take them; empty for other samples."""
+    turns = (sample.model_extra or {}).get("turns")
+    with contextlib.suppress(ValueError, LookupError, TypeError, AttributeError):  # another tool's field of this name
+        return [_for_templates(turn) for turn in (json.loads(turns) if isinstance(turns, str) else turns or ())]
+    return []
+
+
+def _for_templates(turn: Record) -> Record:
+    """Reasoning moves into the text, and the arguments of calls become objects."""
+    reasoning = next(filter(None, map(turn.get, ("reasoning_content", "reasoning", "thinking"))), None)
+    message = {"role": turn["role"], "content": _thought(reasoning) + (turn["content"] or "")}
+    functions = [call["function"] for call in turn.get("tool_calls") or ()]
+    calls = [{"type": "function", "function": {**f, "arguments": json.loads(f["arguments"])}} for f in functions]
+    return {**message, "tool_calls": calls} if calls else message
+
+
+def _thought(reasoning: str | None) -> str:
+    return f"<think>\n{reasoning}\n</think>\n\n" if reasoning else ""
 
 
 def _kto(rows: Sequence[Row], options: TrainingOptions) -> Iterator[Record]:
@@ -255,8 +297,8 @@ def _exchange(question: str, row: Row, options: TrainingOptions) -> tuple[object
     reasoning = reasoning_of(row)
     if options.render is not None:
         return options.render(question, row.generation, reasoning)
-    thought = f"<think>\n{reasoning}\n</think>\n\n" if reasoning else ""
-    return [{"role": "user", "content": question}], [{"role": "assistant", "content": thought + row.generation}]
+    reply = turns_of(row) or [{"role": "assistant", "content": _thought(reasoning) + row.generation}]
+    return [{"role": "user", "content": question}], reply
 
 
 TRAINING_FORMATS = {

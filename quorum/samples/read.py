@@ -147,15 +147,16 @@ OTHER_MODEL = 1_000_000  # added to the sample numbers of another model's file t
 def distinct_rows(rows: Iterable[tuple[Row, Place]], *, options: ReadOptions, counts: ReadCounts) -> Iterator[Row]:
     """Drop duplicates, reject conflicting rows, and count the rest; see `read_rows`.
 
-    Files of several models may number their samples alike. The later ones get new numbers, so all samples vote.
+    Files of several models may number their samples alike. The later ones get new numbers, so all samples vote. The
+    same goes for a run with rounds and one without.
     """
-    files, models, numbers = list[Path](), list[str | None](), dict[Path, int]()
+    files, models, numbers = list[Path](), list[tuple[str, bool] | None](), dict[Path, int]()
     with contextlib.closing(KeyTable()) as keys:
         for row, (path, line) in rows:
             if path not in numbers:
                 numbers[path] = len(files)
                 files.append(path)
-                models.append(row.model)
+                models.append(_writer(row))
             try:
                 content = _content_hash(row)
             except ValueError as error:
@@ -163,7 +164,7 @@ def distinct_rows(rows: Iterable[tuple[Row, Place]], *, options: ReadOptions, co
                 continue
             while True:
                 seen, file, first_line = keys.add(row.key, content=content, file=numbers[path], line=line)
-                if seen is not Seen.CONFLICT or None in (row.model, models[file]) or row.model == models[file]:
+                if seen is not Seen.CONFLICT or None in (row.model, models[file]) or _writer(row) == models[file]:
                     break
                 row = row.model_copy(update={"sample": row.sample + OTHER_MODEL})
             if seen is Seen.NEW:
@@ -185,6 +186,11 @@ def distinct_rows(rows: Iterable[tuple[Row, Place]], *, options: ReadOptions, co
                     "Give each sample of a problem its own number; read runs that you want to compare separately."
                 )
                 _reject(RowError(path, line, problem), options, counts)
+
+
+def _writer(row: Row) -> tuple[str, bool] | None:
+    """The model of a row, and whether it wrote in rounds."""
+    return None if row.model is None else (row.model, "parents" in (row.model_extra or {}))
 
 
 def json_of(row: Row, place: Place, *, options: ReadOptions, counts: ReadCounts) -> bytes | None:

@@ -143,6 +143,10 @@ _NO_ANSWER = re.compile(
 )
 
 
+_NUMBERS = re.compile(r"\[(?:\d{1,9}(?:, ?)?)+\]")
+ROUND_NUMBERS = ("round", "num_prompt_tokens", "num_critique_tokens")
+
+
 def is_no_answer(text: str | None) -> bool:
     """Whether a text is what scripts write where they found no answer, such as `[invalid]`, `N/A` or `None`."""
     return text is not None and len(text) < 30 and _NO_ANSWER.fullmatch(text) is not None
@@ -217,6 +221,13 @@ class Row(BaseModel):
         """Whether the problem was sampled with a stopping rule, as in `quorum sample --stop`."""
         return "stop" in (self.model_extra or {})
 
+    @property
+    def parents(self) -> tuple[int, ...]:
+        """The samples that this one has read, in a method with rounds. In CSV, the list is text."""
+        cell = (self.model_extra or {}).get("parents")
+        is_list = bool(cell) and "round" in (self.model_extra or {}) and _NUMBERS.fullmatch(str(cell)) is not None
+        return tuple(map(int, re.findall(r"\d+", str(cell)))) if is_list else ()
+
     def number(self, name: str) -> float | None:
         """The finite number in any field, such as a second score; None if there is none. CSV cells are text."""
         value = getattr(self, name) if name in Row.model_fields else (self.model_extra or {}).get(name)
@@ -241,7 +252,7 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
         generation: its text, or an empty one if the text is not needed.
     """
     extra = row.model_extra or {}
-    reasoning = extra.get("reasoning")
+    reasoning, parents = extra.get("reasoning"), row.parents
     return Candidate(
         sample=row.sample,
         answer=answer if answer and answer.strip() else None,  # some tools write "" for no answer
@@ -259,8 +270,10 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
         columns={
             name: number
             for name, value in extra.items()
-            if not isinstance(value, str) and (number := row.number(name)) is not None
+            if (not isinstance(value, str) or name in ROUND_NUMBERS) and (number := row.number(name)) is not None
         },
+        round=int(row.number("round") or 0) if parents else 0,
+        parents=parents,
     )
 
 

@@ -16,6 +16,14 @@ class SamplesStarted:
 
 
 @dataclass(frozen=True, slots=True)
+class RoundStarted:
+    """A later round begins, whose samples take the place of the earlier ones in the vote."""
+
+    round: int
+    samples: tuple[int, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class SampleDrawn:
     """A sample has arrived; `candidate` has no score yet.
 
@@ -83,7 +91,16 @@ class Solved:
     reply: Completion | None = field(default=None, compare=False, repr=False)
 
 
-Event = SamplesStarted | SampleDrawn | RaceStanding | SampleCancelled | SamplesClustered | SampleScored | Solved
+Event = (
+    SamplesStarted
+    | RoundStarted
+    | SampleDrawn
+    | RaceStanding
+    | SampleCancelled
+    | SamplesClustered
+    | SampleScored
+    | Solved
+)
 
 
 def sample_line(event: SampleDrawn) -> str:
@@ -92,5 +109,6 @@ def sample_line(event: SampleDrawn) -> str:
     if event.finish_reason == "error":
         return f"  sample {candidate.sample:>3}  failed: {event.error}"
     cut = ", cut off" if event.finish_reason == "length" else ""
+    in_round = f", round {candidate.round}" if candidate.round else ""
     answer = f"{short_answer(candidate.answer):<{ANSWER_WIDTH}}"
-    return f"  sample {candidate.sample:>3}  {answer}  {candidate.num_tokens} tokens{cut}"
+    return f"  sample {candidate.sample:>3}  {answer}  {candidate.num_tokens} tokens{cut}{in_round}"

@@ -59,7 +59,7 @@ class Solution:
     """The fields of a `SolvedProblem`, whose released base class this is.
 
     Attributes:
-        answer: None if `abstained`.
+        answer: None if `abstained`, or if a method with rounds solved a problem without a final answer.
         solution: the text of the chosen candidate, or its program with the value of each step; None if `abstained`.
         confidence: in [0, 1]; None if there was no answer to choose. If the answer was held back because of its risk,
             this is the confidence of that answer.
@@ -165,7 +165,8 @@ def _answer(solution: Solution) -> str:
     if solution.abstained:
         return f"No answer: {solution.reason}."
     text = textwrap.indent((solution.solution or "").strip(), "    ")
-    return f"Answer: {' '.join(str(solution.answer).split())}\n\nSolution (sample {solution.sample}):\n{text}"
+    answer = "" if solution.answer is None else f"Answer: {' '.join(solution.answer.split())}\n\n"
+    return f"{answer}Solution (sample {solution.sample}):\n{text}"
 
 
 def _reasons(solution: Solution) -> str:

@@ -1,7 +1,9 @@
 """Draw the samples of one problem: all at once, or until a stopping rule is met."""
 
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
+from typing import Any
 
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError
@@ -10,7 +12,15 @@ from quorum.models.slots import Slots
 from quorum.reranking.candidates import answer_labels
 from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.stopping.monitor import Reason, StoppingMonitor
-from quorum.solving.events import Event, RaceStanding, SampleCancelled, SampleDrawn, SampleScored, SamplesStarted
+from quorum.solving.events import (
+    Event,
+    RaceStanding,
+    RoundStarted,
+    SampleCancelled,
+    SampleDrawn,
+    SampleScored,
+    SamplesStarted,
+)
 from quorum.types import Candidate
 
 
@@ -43,7 +53,15 @@ class Sampling:
         for completion in self._draw(range(len(self._request.seeds))):
             yield self._keep(completion)
 
-    def in_rounds(self, vote: "OnlineVote") -> Iterator[Event]:
+    def later_round(
+        self, number: int, requests: Sequence[Request], parents: Sequence[tuple[int, ...]]
+    ) -> Iterator[Event]:
+        """Draw one sample for each request, which names its number."""
+        yield RoundStarted(number, tuple(request.samples[0] for request in requests))
+        for completion in self._arriving(requests):
+            yield self._keep(completion, round=number, parents=parents[completion.request])
+
+    def in_batches(self, vote: "OnlineVote") -> Iterator[Event]:
         """Ask for a few samples at a time, and wait for all of them. For an engine that cannot cancel."""
         samples = range(0)
         while self.stopped is None:
@@ -106,21 +124,28 @@ class Sampling:
 
     def _draw(self, samples: range, slots: Slots | None = None) -> Generator[Completion, None, None]:
         seeds = self._request.seeds[samples.start : samples.stop]
-        request = replace(self._request, seeds=seeds, samples=tuple(samples), slots=slots)
-        if (on_text := request.on_text) is not None:
-            request = replace(request, on_text=lambda index, text: on_text(samples[index], text))
+        return self._arriving([replace(self._request, seeds=seeds, samples=tuple(samples), slots=slots)])
+
+    def _arriving(self, requests: Sequence[Request]) -> Generator[Completion, None, None]:
+        """Completions and pieces of text have the numbers of their samples."""
+        if (on_text := self._request.on_text) is not None:
+            requests = [replace(one, on_text=partial(_numbered, on_text, one.samples)) for one in requests]
         try:
-            for completion in self._sampler.sample([request], self._params):
-                yield replace(completion, sample=samples[completion.sample])
+            for completion in self._sampler.sample(requests, self._params):
+                yield replace(completion, sample=requests[completion.request].samples[completion.sample])
         except InputError:
             raise
         except QuorumError as error:
             self.error = error
 
-    def _keep(self, completion: Completion) -> SampleDrawn:
+    def _keep(self, completion: Completion, **origin: Any) -> SampleDrawn:
         self.completions[completion.sample] = completion
-        candidate = self.candidates[completion.sample] = self._read(completion)
+        candidate = self.candidates[completion.sample] = replace(self._read(completion), **origin)
         return SampleDrawn(candidate, completion.finish_reason, completion.error, completion)
+
+
+def _numbered(on_text: Callable[[int, str], None], samples: Sequence[int], index: int, text: str) -> None:
+    on_text(samples[index], text)
 
 
 class OnlineVote:

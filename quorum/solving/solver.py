@@ -14,16 +14,20 @@ from weakref import WeakSet
 from quorum.answers import Reading
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError
+from quorum.generator.methods import find_method
+from quorum.generator.methods.python import WithPython
+from quorum.generator.rounds import Rounds, readable
 from quorum.installation import REAL_MODEL_NOTE, local_model_command
 from quorum.models import Completion, Evaluator, Sampler, SamplingParams
 from quorum.models.capabilities import asked_sampler
 from quorum.models.names import members
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
+from quorum.models.protocols import Critique
 from quorum.models.remote.notices import sample_notes
 from quorum.models.remote.sample_tasks import DrawsInTasks
 from quorum.models.slots import Slots, has_slots
 from quorum.programs.solutions import read_solution, with_values
-from quorum.reranking.candidates import candidate_set, tie_order
+from quorum.reranking.candidates import candidate_set, tie_order, without_guesses
 from quorum.reranking.choose import Choice, choose_answer
 from quorum.reranking.clusters import Order, largest_clusters
 from quorum.reranking.options import SelectorOptions, make_selector
@@ -52,6 +56,8 @@ class SolveOptions(SelectorOptions):
         stop: may end the sampling before `num_samples`. None draws all at once.
         notes: about the models, added to every result.
         conversation: if the question comes from a chat.
+        run_code: see `WithPython`.
+        method, rounds: see `find_method`.
     """
 
     num_samples: int
@@ -62,6 +68,9 @@ class SolveOptions(SelectorOptions):
     stop: StopRule | None = None
     notes: tuple[str, ...] = ()
     conversation: Conversation | None = None
+    run_code: bool = False
+    method: str | None = None
+    rounds: int | None = None
 
 
 class ProblemSolver:
@@ -81,10 +90,19 @@ class ProblemSolver:
 
     def __init__(self, sampler: Sampler, evaluator: Evaluator | None = None, *, options: SolveOptions) -> None:
         _check(options)
+        method, num_rounds = find_method(options.method, options.rounds)
+        if num_rounds > 1:
+            check_rounds(options, options.stop)
+        if options.run_code:
+            options = replace(options, prompt=options.prompt.for_python())
         self._sampler, self._evaluator, self._options = sampler, evaluator, options
+        self._writer = WithPython(sampler) if options.run_code else sampler
+        self._rounds = Rounds(
+            n=options.num_samples, method=method, num_rounds=num_rounds, seed=options.seed, policy=options.policy
+        )
         self._running: WeakSet[Slots] = WeakSet()
         self.selector = make_selector(
-            options, evaluator, stop=options.stop, num_samples=options.num_samples, models=members(sampler.name)
+            options, evaluator, stop=options.stop, num_samples=options.num_samples, models=members(self._writer.name)
         )
 
     def solve(self, problem: Problem) -> SolvedProblem:
@@ -102,7 +120,8 @@ class ProblemSolver:
 
         Yields a `SampleDrawn` for each sample in order of arrival, `SamplesClustered`, a `SampleScored` for each scored
         sample, and `Solved`. A stopping rule adds `SamplesStarted`, `RaceStanding` and `SampleCancelled`, and scores
-        samples as they arrive. If the generator declines the problem, there is only `Solved`.
+        samples as they arrive. Each later round begins with `RoundStarted`. If the generator declines the problem,
+        there is only `Solved`.
 
         Closing the iterator ends the sampling. The order of arrival changes the solution only in a race.
 
@@ -123,25 +142,35 @@ class ProblemSolver:
         request = options.prompt.request(problem.text, seeds)
         request = replace(request, on_text=on_text, api_messages=chat.messages if chat else ())
         readings: dict[int, Reading] = {}
-        sampling = Sampling(self._sampler, request, options.params, partial(self._candidate, problem, readings))
+        sampling = Sampling(self._writer, request, options.params, partial(self._candidate, problem, readings))
         vote = None if options.stop is None else self._online_vote(options.stop, problem.text, scorer, order)
         if vote is None:
             yield from sampling.all_at_once()
+            yield from self._later_rounds(problem, sampling, scorer)
         elif self._can_cancel:
             slots = Slots(vote.monitor.num_slots)
             self._running.add(slots)
             yield from sampling.in_slots(vote, slots)
         else:
-            yield from sampling.in_rounds(vote)
+            yield from sampling.in_batches(vote)
         drawn = without_unopposed(list(sampling.candidates.values()))
         if all(candidate.has_failed for candidate in drawn):
             all_failed = f"{self._sampler.name}: all {options.num_samples} samples failed"
             raise sampling.error or QuorumError(all_failed + _first_error(sampling))
         generate_s = perf_counter() - start_s - scorer.took_s
 
+        has_rounds = self._rounds.num_rounds > 1
         samples = candidate_set(problem.text, drawn, readings=readings, order=order, policy=options.policy)
+        samples = without_guesses(samples) if has_rounds else samples
         yield SamplesClustered(tuple(largest_clusters(samples.clusters, order=order)))
-        choice = choose_answer(self.selector, samples, scorer=scorer, max_risk=options.max_risk, needs_reply=bool(chat))
+        choice = choose_answer(
+            self.selector,
+            samples,
+            scorer=scorer,
+            max_risk=options.max_risk,
+            needs_reply=bool(chat),
+            needs_solution=has_rounds,
+        )
         for sample, score in choice.new_scores.items():
             if vote is None or sample not in vote.scores:
                 yield SampleScored(sample, score)
@@ -149,6 +178,19 @@ class ProblemSolver:
         shown = choice.given or choice.fallback
         reply = None if shown is None else sampling.completions[shown.sample]
         yield Solved(self._solution(choice, sampling, scorer, timings), reply)
+
+    def _later_rounds(self, problem: Problem, sampling: Sampling, scorer: CachedScorer) -> Iterator[Event]:
+        rounds, options = self._rounds, self._options
+        critiques: dict[int, Critique] = {}
+        while sampling.error is None and rounds.goes_on(problem, samples := list(sampling.candidates.values())):
+            if rounds.method.needs_critiques:
+                critiques |= scorer.criticize([c for c in readable(samples) if c.sample not in critiques])
+            tasks = rounds.next_tasks(problem, samples, critiques)
+            requests = [
+                replace(options.prompt.request(task.question, [sample_seed(options.seed, problem.id, i)]), samples=(i,))
+                for i, task in tasks.items()
+            ]
+            yield from sampling.later_round(len(samples) // rounds.n, requests, [t.parents for t in tasks.values()])
 
     def cancel(self) -> None:
         """End the samples that run in slots, from any thread. `events` goes on with those that have arrived."""
@@ -172,7 +214,7 @@ class ProblemSolver:
     def _can_cancel(self) -> bool:
         """Whether samples can run in slots. An evaluator that asks the generator would have to wait for all of them."""
         must_wait = asked_sampler(self._evaluator) is self._sampler and not self.selector.scores_last
-        return has_slots(self._sampler) and not must_wait
+        return has_slots(self._writer) and not must_wait
 
     def _solution(self, choice: Choice, sampling: Sampling, scorer: CachedScorer, timings: Timings) -> SolvedProblem:
         budget = self._options.num_samples
@@ -189,6 +231,7 @@ class ProblemSolver:
             degraded=bool(failures),
             notes=_distinct(
                 *_how_chosen(choice, has_evaluator=self._evaluator is not None),
+                *_rounds_note(self._rounds, choice, sampling),
                 *_mixed(choice.candidates),
                 *failures,
                 *self._server_notes(sampling),
@@ -218,7 +261,7 @@ class ProblemSolver:
     @property
     def _models(self) -> dict[str, str | None]:
         evaluator = None if self._evaluator is None else self._evaluator.name
-        return {"generator": self._sampler.name, "evaluator": evaluator}
+        return {"generator": self._writer.name, "evaluator": evaluator}
 
     def _declined(self, question: str, reason: str) -> SolvedProblem:
         """The solution of a problem for which no sample was drawn."""
@@ -257,7 +300,7 @@ class ProblemSolver:
             sample=completion.sample,
             answer=reading.answer,
             generation=completion.text,
-            model=completion.provenance.get("model", self._sampler.name),
+            model=completion.provenance.get("model", self._writer.name),
             num_tokens=completion.num_tokens,
             token_prob=completion.mean_token_prob,
             tail_prob=completion.tail_token_prob,
@@ -278,6 +321,14 @@ def why_declined(sampler: Sampler, question: str) -> str | None:
 
 def _distinct(*notes: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(notes))
+
+
+def check_rounds(options: SelectorOptions, stop: StopRule | None) -> None:
+    """Raise InputError for options that need independent samples."""
+    if stop is not None:
+        raise InputError("--stop needs independent samples. Rounds end by themselves once the answers agree.")
+    if options.max_risk is not None:
+        raise InputError("--max-risk is calibrated for independent samples, which later rounds are not. Leave it out.")
 
 
 def _check(options: SolveOptions) -> None:
@@ -305,7 +356,8 @@ def _usage(sampling: Sampling, scorer: CachedScorer) -> Usage:
         num_cancelled=len(sampling.cancelled),
         cancelled_tokens=sum(completion.num_tokens for completion in sampling.cancelled),
         is_estimated=any(completion.is_estimated for completion in paid),
-        sent_prompt_tokens=sum(c.num_prompt_tokens or prompt_tokens for c in paid if not c.is_prompt_shared),
+        sent_prompt_tokens=sum(c.num_prompt_tokens or prompt_tokens for c in paid if not c.is_prompt_shared)
+        + sum(c.num_reread_tokens for c in paid),
         num_cut_off=sum(completion.finish_reason == "length" for completion in drawn),
     )
 
@@ -316,6 +368,10 @@ def _failures(sampling: Sampling, num_asked: int, choice: Choice, scorer: Cached
     if num_failed := num_asked - len(choice.candidates):
         why = f": {sampling.error}" if sampling.error else f"{_first_error(sampling)}."
         sentences.append(f"{num_failed} of {num_asked} samples failed{why}")
+    number = choice.candidates[0].round
+    if any(c.round > number for c in sampling.candidates.values()) or (sampling.error and not num_failed):
+        why = str(sampling.error or "most of its samples have no answer.")
+        sentences.append(f"A later round failed, so round {number} decides: {why}")
     if scorer.error is not None or choice.fell_back:
         why = str(scorer.error or "it could not score any solution.")
         sentences.append(f"The evaluator returned no scores, so the majority vote chose the answer: {why}")
@@ -325,13 +381,21 @@ def _failures(sampling: Sampling, num_asked: int, choice: Choice, scorer: Cached
 def _how_chosen(choice: Choice, *, has_evaluator: bool) -> list[str]:
     """What users should know about the choice, or why there is none."""
     notes = []
-    if choice.winner is not None and not has_evaluator and choice.strategy == VOTE:
+    if choice.clusters and choice.winner is not None and not has_evaluator and choice.strategy == VOTE:
         notes.append("There is no evaluator, so the majority vote chose the answer.")
     if choice.winner is not None and choice.is_tied:
         notes.append("Another answer ranked equally, so one was chosen at random.")
     if num_cut_off := sum(candidate.is_cut_off for candidate in choice.candidates):
         notes.append(f"{num_cut_off} of {len(choice.candidates)} samples reached the token limit.")
     return notes
+
+
+def _rounds_note(rounds: Rounds, choice: Choice, sampling: Sampling) -> list[str]:
+    if rounds.num_rounds == 1:
+        return []
+    num_done = -(-len(sampling.candidates) // rounds.n)
+    why = ", since the answers agree" if num_done < rounds.num_rounds and len(choice.clusters) == 1 else ""
+    return [f"The method {rounds.method.name} took {num_done} of {rounds.num_rounds} rounds{why}."]
 
 
 def _mixed(candidates: Sequence[Candidate]) -> list[str]:

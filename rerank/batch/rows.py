@@ -13,6 +13,7 @@ from quorum.models import Evaluator
 from quorum.models.capabilities import for_request
 from quorum.programs.solutions import with_values
 from quorum.reranking.batch.confidences import STALE, StoredConfidences, file_caveat, has_confidence
+from quorum.reranking.candidates import without_guesses
 from quorum.reranking.choose import Choice, choose_answer
 from quorum.reranking.display.names import chosen_by
 from quorum.reranking.graded import cluster_fields, graded_set, winner_fields
@@ -207,6 +208,8 @@ def _mark_regraded(stored: Mapping[str, StoredConfidences | None], graded: Grade
 def _choose(problem: GradedProblem, stored: StoredConfidences | None, options: RerankOptions) -> Choice:
     """A problem that lacks scores or a calibration does not stop the others; `check_outcome` judges all together."""
     samples = graded_set(problem, seed=options.seed)
+    has_rounds = any(candidate.round for candidate in problem.candidates)
+    samples = without_guesses(samples) if has_rounds else samples
     if options.evaluator is not None:
         samples = samples.with_scores(dict.fromkeys(candidate.sample for candidate in samples.candidates))
     evaluator = options.scorer if stored is None else stored.evaluator_for(samples, options)
@@ -214,7 +217,9 @@ def _choose(problem: GradedProblem, stored: StoredConfidences | None, options: R
     scoring = options.scoring if options.max_risk is None else ALL
     selector = make_selector(replace(options, max_risk=None, scoring=scoring), evaluator, has_scores=has_scores)
     scorer = None if options.scorer is None else CachedScorer(for_request(options.scorer), samples.problem)
-    choice = choose_answer(selector, samples, scorer=scorer, max_risk=options.max_risk, caveat=options.caveat)
+    choice = choose_answer(
+        selector, samples, scorer=scorer, max_risk=options.max_risk, caveat=options.caveat, needs_solution=has_rounds
+    )
     if scorer is not None and scorer.error is not None:
         raise scorer.error
     is_stale = stored is not None and options.strategy is None and stored.is_stale(samples)

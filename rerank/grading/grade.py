@@ -195,6 +195,10 @@ class Graded:
         return has_scores(self.problems)
 
     @property
+    def has_rounds(self) -> bool:
+        return any(candidate.round for problem in self.problems for candidate in problem.candidates)
+
+    @property
     def num_nan_scores(self) -> int:
         return sum(problem.num_nan_scores for problem in self.problems)
 
@@ -284,6 +288,15 @@ def grade_rows(
         judged=judged,
         notes=tuple(notes),
     )
+
+
+def check_independent(graded: Graded) -> None:
+    """Raise InputError for samples of later rounds. Estimates for subsets and calibrations do not hold for them."""
+    if graded.has_rounds:
+        raise InputError(
+            "this needs independent samples, but those of later rounds have read each other. Sample without --method. "
+            "`quorum report` compares the rounds with the plain vote."
+        )
 
 
 def _check(problems: Sequence[ProblemRows], *, need_expected: bool, skip_unlabelled: bool) -> None:

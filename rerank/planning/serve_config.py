@@ -30,6 +30,7 @@ class Source:
         seed: of the run that drew the samples.
         max_tokens: for samples with unknown options, a limit that fits their lengths.
         unserved: options of `quorum sample` that shaped the samples, and that the server does not have.
+        run_code: the samples could run Python.
     """
 
     generator: str | None = None
@@ -38,6 +39,7 @@ class Source:
     seed: int = 0
     max_tokens: int | None = None
     unserved: tuple[str, ...] = ()
+    run_code: bool = False
 
 
 def recorded_source(settings: Mapping[str, Any]) -> Source | None:
@@ -51,8 +53,13 @@ def recorded_source(settings: Mapping[str, Any]) -> Source | None:
     names = ("temperature", "top_p", "top_k", "min_p", "presence_penalty")
     used = {name: settings[name] for name in names if settings.get(name)}
     sampling = {**dict.fromkeys(GeneratorOptions.model_fields), **used, **command["sampling"]}
-    unserved = tuple(command.get("unserved", ()))
-    return Source(command["generator"], sampling=sampling, seed=settings.get("seed", 0), unserved=unserved)
+    return Source(
+        command["generator"],
+        sampling=sampling,
+        seed=settings.get("seed", 0),
+        unserved=tuple(command.get("unserved", ())),
+        run_code=command.get("run_code", False),
+    )
 
 
 def shared_source(sources: Sequence[Source | None]) -> Source | None:
@@ -87,6 +94,8 @@ def serve_yaml(plan: Plan, source: Source) -> str:
         settings["default_stop"] = plan.stop
     if _needs_evaluator(plan) and not plan.is_fixed:
         settings["default_scoring"] = plan.scoring
+    if source.run_code:
+        settings["run_code"] = True
     if source.sampling:
         settings |= {"default_seed": source.seed, "sampling": dict(source.sampling)}
     elif source.max_tokens is not None:

@@ -8,6 +8,7 @@ from quorum.reranking.estimators.estimates import Metric
 from quorum.reranking.learned.folds import NUM_SPLITS
 from quorum.reranking.report.findings import comparison_with, findings, headline
 from quorum.reranking.report.report import Report
+from quorum.reranking.report.rounds import rounds_sentence, rounds_table
 from quorum.reranking.report.stopping_table import stopping_blocks
 
 USUAL_NAMES = {"maj1": "{} (self-consistency)", "rr.all": "best-of-N: {}", "w.rr": "weighted vote: {}"}
@@ -22,6 +23,7 @@ def report_blocks(report: Report) -> list[markup.Block]:
     return [
         report.reading.lines() if report.reading else [],
         f"# {headline(report)}",
+        *([rounds_sentence(report.rounds), rounds_table(report.rounds)] if report.rounds else ()),
         findings(report),
         *(f"> **Note.** {warning}" for warning in report.warnings),
         table(report),

@@ -37,6 +37,7 @@ from quorum.reranking.report.joint_vote import JointVote, joint_vote
 from quorum.reranking.report.models import ModelAccuracy, auroc_of_models, model_accuracies
 from quorum.reranking.report.reranker import MeasuredReranker
 from quorum.reranking.report.risk import RiskCurve, risk_curves
+from quorum.reranking.report.rounds import RoundGain
 from quorum.reranking.report.scores import score_quality
 from quorum.reranking.stopping.replay import StoppingReport
 from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS
@@ -80,6 +81,7 @@ class Report:
         source: the files with their SHA-256, numbers of rows, and package versions.
         reading: which columns were read, and how many records were used.
         num_choices: how many options the problems have, if they are multiple choice.
+        rounds: each later round of `--method` against the plain vote. All other numbers leave these rounds out.
     """
 
     num_problems: int
@@ -113,6 +115,7 @@ class Report:
     reading: InputSummary | None = None
     num_choices: int | None = None
     scoring: tuple[ScoringCost, ...] = ()
+    rounds: tuple[RoundGain, ...] = ()
 
     def as_dict(self) -> dict[str, Any]:
         """The report as plain JSON values, `reading` first."""

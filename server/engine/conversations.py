@@ -41,7 +41,7 @@ def with_chat(options: SolveOptions, chat: Mapping[str, Any], *, generator: Samp
     prompt = replace(options.prompt, earlier=tuple((role, text) for role, text in chat["earlier"]))
     if messages or chat["is_direct"]:
         prompt = replace(prompt, chat=PLACEHOLDER, examples=())
-        options = replace(options, calibrations=None, max_risk=None)
+        options = replace(options, calibrations=None, max_risk=None, run_code=False, method=None, rounds=None)
     conversation = Conversation(
         messages=_with_system(messages, prompt.system),
         has_tools="tools" in asked,

@@ -20,6 +20,7 @@ from quorum.server.engine.live_text import LiveText
 from quorum.solving.events import Event as SolverEvent
 from quorum.solving.events import (
     RaceStanding,
+    RoundStarted,
     SampleCancelled,
     SampleDrawn,
     SamplesClustered,
@@ -48,6 +49,7 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
         seed=fields["seed"],
         stop=None if fields["stop"] is None else parse_rule(fields["stop"]),
         notes=models.notices,
+        **{name: fields[name] for name in ("run_code", "method", "rounds") if name in fields},
     )
     if chat := fields.get("chat"):
         options = with_chat(options, chat, generator=models.sampler)
@@ -106,6 +108,8 @@ def _as_json(event: SolverEvent, question: str, numbers: dict[str, int]) -> Even
             return "candidate", {**fields, "finish_reason": finish_reason, "error": None if error is None else "failed"}
         case SamplesStarted(samples):
             return "running", {"samples": list(samples)}
+        case RoundStarted():
+            return "round", asdict(event)
         case RaceStanding():
             return "standing", asdict(event)
         case SampleCancelled():
@@ -121,11 +125,14 @@ def _as_json(event: SolverEvent, question: str, numbers: dict[str, int]) -> Even
 
 def _candidate(candidate: Candidate) -> dict[str, Any]:
     fields = {name: getattr(candidate, name) for name in ("sample", "answer", "score", "generation", "num_tokens")}
-    return {**fields, "score": finite(candidate.score)}
+    origin = {"round": candidate.round, "parents": list(candidate.parents)} if candidate.round else {}
+    return {**fields, "score": finite(candidate.score), **origin}
 
 
 def _replay_fields(completion: Completion) -> dict[str, Any]:
-    fields = {name: getattr(completion, name) for name in ("num_prompt_tokens", "is_prompt_shared")}
+    fields = {
+        name: getattr(completion, name) for name in ("num_prompt_tokens", "num_reread_tokens", "is_prompt_shared")
+    }
     calls = [asdict(call) for call in completion.tool_calls]
     return {**fields, "tool_calls": calls, **({"text": completion.text} if calls else {})}
 
@@ -145,20 +152,22 @@ class ArrivedSamples:
     why: str
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
-        for fields in self.samples:
+        places = {sample: (r, s) for r, request in enumerate(requests) for s, sample in enumerate(request.samples)}
+        arrived = [fields for fields in self.samples if fields["sample"] in places]
+        for fields in arrived:
             replay = {"text": fields["generation"], **fields[REPLAY]}
             yield Completion(
-                request=0,
-                sample=fields["sample"],
+                *places[fields["sample"]],
                 text=replay["text"],
                 num_tokens=fields["num_tokens"] or 0,
                 num_prompt_tokens=replay["num_prompt_tokens"],
+                num_reread_tokens=replay["num_reread_tokens"],
                 is_prompt_shared=replay["is_prompt_shared"],
                 tool_calls=tuple(ToolCall(**call) for call in replay["tool_calls"]),
                 finish_reason=fields["finish_reason"],
                 error=fields["error"],
             )
-        if len(self.samples) < len(requests[0].seeds):
+        if len(arrived) < len(places):
             raise QuorumError(f"they did not arrive {self.why}")
 
 
@@ -189,7 +198,12 @@ def solve_in_time(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
         evaluator=models.evaluator or late_evaluator,
         notices=tuple(fields["notices"]),
     )
-    yield from (event for event in solve({**fields, "stop": None}, late) if event[0] == "done")
+    parents = {sample["sample"]: sample.get("parents") for sample in fields["samples"]}
+    *_, (_, done) = solve({**fields, "stop": None, "run_code": False}, late)
+    for candidate in done["candidates"]:
+        if "parents" in candidate:  # without the critiques, the method has picked others
+            candidate["parents"] = parents[candidate["sample"]]
+    yield "done", done
 
 
 def health(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:

@@ -50,18 +50,19 @@ function facts(run) {
 export function showAnswer(run, explained) {
   const { result } = run;
   const group = explained && run.chosen && explained.clusters.find((one) => one.cluster === run.chosen.number);
-  const isDoubtful = !result.abstained && result.confidence <= DOUBTFUL;
+  const isProof = !result.abstained && result.answer === null;
+  const isDoubtful = result.answer !== null && result.confidence <= DOUBTFUL;
   const card = element("div", { class: result.abstained ? "card held" : isDoubtful ? "card doubtful" : "card" });
-  card.append(element("h2", { class: "kicker" }, result.abstained ? "No answer" : isDoubtful ? "Uncertain answer" : "Answer"));
-  if (!result.abstained) {
+  card.append(element("h2", { class: "kicker" }, result.abstained ? "No answer" : isProof ? "Solution" : isDoubtful ? "Uncertain answer" : "Answer"));
+  if (result.answer !== null) {
     card.append(element("p", { class: "value" }, group ? rich(group.answer, explained.formulas) : printable(result.answer)));
   }
   if (result.reason) card.append(element("p", { class: "reason" }, printable(result.reason[0].toUpperCase() + result.reason.slice(1) + ".")));
   if (isDoubtful) card.append(element("p", { class: "reason" }, "Its support is only " + percent(result.confidence) + ". Check the solution."));
-  if (result.answer !== null) {
+  if (!result.abstained) {
     card.append(workedSolution(result, Boolean(explained)));
     const link = new URL("#solve/" + encodeURIComponent(result.id), location.href).href;
-    card.append(element("p", { class: "copies" }, copyButton("Copy answer", result.answer),
+    card.append(element("p", { class: "copies" }, ...(isProof ? [] : [copyButton("Copy answer", result.answer)]),
       copyButton("Copy solution", result.solution), ...(result.id ? [copyButton("Copy link", link)] : [])));
   }
   if (result.usage.num_samples) card.append(facts(run));

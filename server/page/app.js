@@ -52,7 +52,7 @@ function writing(run) {
 
 function sentence(run) {
   const num = run.candidates.size + run.numFailed;
-  const drawn = num + " of " + count(run.settings.n, "sample");
+  const drawn = num + " of " + count(run.settings.n, "sample") + (run.round ? " in round " + run.round : "");
   const [leader] = run.ordered();
   const leading = leader ? "; " + printable(leader.answer).slice(0, 80) + " leads with " + count(run.votes(leader), "vote") : "";
   if (run.phase === "sampling") return drawn + (run.numRunning ? ", " + run.numRunning + " running" : "") + (standing(run) || leading);
@@ -127,6 +127,7 @@ function take(run, name, data) {
   if (name === "candidate") run.add(data);
   else if (name === "text") run.write(data);
   else if (name === "running") run.start(data.samples);
+  else if (name === "round") run.showRound(data.round);
   else if (name === "standing") run.standing = data;
   else if (name === "cancelled") run.drop(data.sample);
   else if (name === "vote") run.phase = "scoring";

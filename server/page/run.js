@@ -16,12 +16,21 @@ export class Run {
     this.numFailed = 0;
     this.hasScores = false;
     this.byReranker = false;
+    this.round = 0;
+    this.arrived = []; // the samples of all rounds
     this.result = null;
     this.phase = "sampling"; // scoring, done, cancelled, failed
   }
 
   start(samples) {
     for (const sample of samples) this.lanes.set(sample, "running");
+  }
+
+  // Only the samples of one round vote.
+  showRound(round) {
+    const { arrived } = this;
+    Object.assign(this, { round, arrived: [], candidates: new Map(), groups: new Map(), unanswered: [], numFailed: 0 });
+    for (const candidate of arrived) this.add(candidate);
   }
 
   write({ sample, text }) {
@@ -41,6 +50,8 @@ export class Run {
   }
 
   add(candidate) {
+    this.arrived.push(candidate);
+    if ((candidate.round ?? 0) !== this.round) return;
     this.writing.delete(candidate.sample);
     if (this.lanes.has(candidate.sample)) this.lanes.set(candidate.sample, "finished");
     if (candidate.finish_reason === "error") {
@@ -66,6 +77,12 @@ export class Run {
   }
 
   finish(result) {
+    const voter = this.arrived.find(({ sample }) => sample === (result.sample ?? result.clusters[0]?.samples[0]));
+    if (voter && (voter.round ?? 0) !== this.round) this.showRound(voter.round ?? 0);
+    if (result.answer === null && !result.abstained) { // a proof: its samples have no answers
+      this.arrived = this.arrived.map((one) => ({ ...one, ...this.candidates.get(one.sample), answer: null, cluster: null }));
+      this.showRound(this.round);
+    }
     this.result = result;
     this.phase = "done";
     // A reranker estimates the probability of every answer. Those of the first version put it in place of the scores.
@@ -125,6 +142,7 @@ export class Run {
 export function stored(solve) {
   const run = new Run(solve.question, solve.settings);
   const clusters = new Map(solve.result.clusters.flatMap(({ samples }, i) => samples.map((sample) => [sample, i])));
+  run.round = solve.candidates[0]?.round ?? 0;
   for (const candidate of solve.candidates) run.add({ ...candidate, cluster: clusters.get(candidate.sample) ?? null });
   for (const candidate of solve.candidates) run.score(candidate);
   run.numFailed = solve.result.num_failed;

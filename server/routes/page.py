@@ -13,6 +13,7 @@ from starlette.responses import HTMLResponse, Response
 from starlette.staticfiles import StaticFiles
 
 from quorum.errors import Unavailable
+from quorum.generator.methods import MAX_ROUNDS
 from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES
 from quorum.server.clients.request_context import context_of
@@ -104,7 +105,7 @@ def _history(request: Request) -> SolveHistory:
     return history
 
 
-Sample = Annotated[int, Field(ge=0, lt=MAX_N)]
+Sample = Annotated[int, Field(ge=0, lt=MAX_N * MAX_ROUNDS)]
 
 
 class ExplainedCandidate(Body):
@@ -113,7 +114,7 @@ class ExplainedCandidate(Body):
     sample: Sample
     answer: Answer | None
     score: Score | None
-    cluster: Annotated[int, Field(ge=0, lt=MAX_N)] | None
+    cluster: Sample | None
 
     @model_validator(mode="after")
     def _check(self) -> Self:

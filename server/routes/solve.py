@@ -111,6 +111,7 @@ class SolveRequest(Body):
             "max_tokens": size.max_tokens if size.is_limited else None,
             "seed": self.seed if "seed" in self.model_fields_set else server.default_seed,
             "stop": None if stop == NO_STOP else stop,
+            **{name: value for name in ("run_code", "method", "rounds") if (value := getattr(server, name))},
         }
         return settings, size
 
@@ -298,7 +299,8 @@ async def solve(request: Request, body: SolveRequest) -> Response:
     With `stream`, the response is a stream of server-sent events: `candidate` for each sample, `vote` once all are
     there, `score` for each scored sample, and `done` with the full answer (or `error` with a problem document). A
     stopping rule adds `running` for the samples that start, `standing` with the lead in a race, and `cancelled` for
-    each sample that does not count. Closing the connection cancels the work.
+    each sample that does not count. `round` begins each later round of the server's `method`. Closing the connection
+    cancels the work.
     """
     await service_of(request).first_load()
     run = QuestionRun(service_of(request), context_of(request), body)

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from lab.studies.recorded_server import RecordedServer
-from quorum.generator.methods.code_runner import CodeRunner
+from quorum.generator.methods.python import WithPython
 from quorum.loading.models import load_generator
 from quorum.models import Request, SamplingParams
 from quorum.models.loading import load_model
@@ -44,7 +44,7 @@ def engine(request, tmp_path_factory):
         with RecordedServer(recording, speed=1000).running() as server:
             one = OpenAIEngine(server.url)
             several = MixedSampler((one, OpenAIEngine(server.url)), run_together=True)
-            yield {"openai": one, "two servers": several, "with Python": CodeRunner(one, str)}[request.param]
+            yield {"openai": one, "two servers": several, "with Python": WithPython(one)}[request.param]
 
 
 @pytest.fixture(autouse=True)

@@ -9,7 +9,7 @@ import pytest
 
 from quorum.cli import main
 from quorum.errors import Unavailable
-from quorum.generator.methods.independent import SamplingPlan
+from quorum.generator.batch import SamplingPlan
 from quorum.generator.sampling import sample_file
 from quorum.models import Request, SamplingParams
 from quorum.models.openai_engine import OpenAIEngine

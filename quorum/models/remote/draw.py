@@ -120,6 +120,7 @@ class ServerDraw:
             last_tokens=tuple((token.text, token.top) for token in last_tokens),
             is_estimated=num_tokens != reply.num_tokens,
             tool_calls=reply.tool_calls,
+            message=reply.message if "tools" in self._params.extra_body else None,
             is_prompt_shared=self._stream.is_prompt_shared,
         )
 

@@ -96,7 +96,7 @@ UNSUPPORTED = re.compile(
     re.IGNORECASE,
 )
 _ROLES = re.compile(r"system (role|message)|roles? must|only user(,| and) assistant", re.IGNORECASE)
-_CONTEXT = re.compile(
+TOO_LONG = re.compile(
     r"context (length|size|window)|(model|prompt) length|max_model_len|max_(completion_)?tokens"
     r"|(output|completion) tokens|too (long|many tokens)|input length",
     re.IGNORECASE,
@@ -171,7 +171,7 @@ def translated(url: str, error: ErrorReply, *, has_system: bool = False) -> Quor
         )
     if status in (400, 413) or (status == 403 and _FLAGGED.search(said)):
         rejected = RequestRejected(f"{url}: the server rejects the request: {said}")
-        rejected.is_too_long, rejected.room = bool(_CONTEXT.search(said)), _room(said)
+        rejected.is_too_long, rejected.room = bool(TOO_LONG.search(said)), _room(said)
         is_option = status == 400 and not rejected.is_too_long and UNSUPPORTED.search(said)
         return _option_error(url, said) if is_option else rejected
     if status in (401, 403):

@@ -54,11 +54,13 @@ class ServerKind:
         num_connections: the number of samples at a time that keeps it busy.
         max_choices: how many samples may share a request; see `StreamReader`.
         is_ollama: it has Ollama's own API.
+        takes_raw: it is known to pass a plain prompt to the model unchanged.
     """
 
     num_connections: int = NUM_CONNECTIONS
     max_choices: int = 1
     is_ollama: bool = False
+    takes_raw: bool = False
 
 
 class Identity:
@@ -106,11 +108,12 @@ class Identity:
         if LLAMA_CPP in owners:
             await self.check_model()
             num_slots = await self._num_slots()
-            return ServerKind(num_slots or NUM_CONNECTIONS, max_choices=num_slots or 1)
+            return ServerKind(num_slots or NUM_CONNECTIONS, max_choices=num_slots or 1, takes_raw=True)
         num_connections = max(NUM_CONNECTIONS_OF.get(owner, NUM_CONNECTIONS) for owner in owners or {""})
-        if self._url.startswith("https:"):
-            return ServerKind(num_connections, is_ollama=OLLAMA_OWNER in owners)
-        return ServerKind(num_connections, is_ollama=OLLAMA_GREETING in str(await self._optional("/")))
+        is_hosted = self._url.startswith("https:")
+        is_ollama = OLLAMA_OWNER in owners if is_hosted else OLLAMA_GREETING in str(await self._optional("/"))
+        takes_raw = bool(owners & {"vllm", "sglang"}) or (is_ollama and not is_hosted)
+        return ServerKind(num_connections, is_ollama=is_ollama, takes_raw=takes_raw)
 
     async def check_model(self) -> None:
         """Raise InputError if the server lists its models, and this one is not among them."""

@@ -132,13 +132,15 @@ class ModelServer:
             RequestRejected: the server rejects this request, for example because the prompt is too long.
             QuorumError: the server does not answer, or it rejects all requests.
         """
+        if request.is_raw and not (self._kind and self._kind.takes_raw):
+            raise RequestRejected(f"{self.url}: the server may not take a raw prompt.")
         limit = await self.token_limit(params)
         try:
             return await self._complete(request, params, seed=seed, limit=limit, stream=stream)
         except RequestRejected as error:
             if not error.is_too_long or limit is None:
                 raise
-            room = None if self._sampling.chat else error.room
+            room = None if self._sampling.chat and not request.is_raw else error.room
         # As with a local model, the text ends where the context does.
         return await self._complete(request, params, seed=seed, limit=room, stream=stream)
 
@@ -207,10 +209,13 @@ class ModelServer:
         with translated_errors(self.url, has_system=any(role == "system" for role, _ in request.messages)):
             while True:
                 dialect = self._sampling
-                body = dialect.sampling(request, params, seed=seed, limit=limit, stream=stream is not None)
+                asked = replace(dialect, chat=False) if request.is_raw else dialect
+                body = asked.sampling(request, params, seed=seed, limit=limit, stream=stream is not None)
                 try:
-                    reply = await self._send(dialect.path, body, stream)
+                    reply = await self._send(asked.path, body, stream)
                 except ErrorReply as error:
+                    if request.is_raw and error.status in NO_SUCH_ENDPOINT:
+                        raise RequestRejected(f"{self.url}: the server takes no raw prompt.") from error
                     if self._sampling is dialect:  # else another request has met the same error
                         corrected = await self._corrected(dialect, error, extra=params.extra_body)
                         self._sampling = corrected if self._sampling is dialect else self._sampling

@@ -36,6 +36,7 @@ class Reply:
         num_reasoning_tokens: None if there was no reasoning, or if the number is unknown.
         tokens: tokens with log-probabilities; empty if the server returns none. Of a stream, only the last ones.
         logprobs: of all tokens.
+        message: of a chat, as the server sent it.
     """
 
     text: str
@@ -47,6 +48,7 @@ class Reply:
     tokens: Sequence[TokenLogprob]
     logprobs: Sequence[float] = ()
     tool_calls: tuple[ToolCall, ...] = ()
+    message: Mapping[str, Any] | None = None
 
     @property
     def hides_reasoning(self) -> bool:
@@ -94,6 +96,7 @@ def read_reply(
         tokens=tokens,
         logprobs=logprobs,
         tool_calls=tuple(map(_tool_call, message.get("tool_calls") or ())) if isinstance(message, dict) else (),
+        message=message if isinstance(message, dict) else None,
     )
 
 

@@ -111,6 +111,7 @@ class ReplyStream:
 
     def _reset(self) -> None:
         self._text, self._reasoning = bytearray(), bytearray()
+        self._reasoning_field = "reasoning"
         self._logprobs, self._token_lengths = array("d"), array("I")
         self._last_tokens: deque[Any] = deque(maxlen=NUM_LAST_TOKENS)
         self._tool_calls: dict[object, dict[str, Any]] = {}
@@ -144,6 +145,8 @@ class ReplyStream:
         delta = choice.get("delta") or choice.get("message")
         text, thought = content_of(delta) if delta else (choice.get("text") or "", "")
         if thought:
+            if not self._reasoning and delta and delta.get("reasoning_content"):
+                self._reasoning_field = "reasoning_content"
             self._reasoning += thought.encode(errors=_SURROGATES)
         if text:
             self._text += text.encode(errors=_SURROGATES)
@@ -161,7 +164,7 @@ class ReplyStream:
         """The reply, as if it had come in one piece. Its `tokens` are only the last ones."""
         message = {
             "content": self._text.decode(errors=_SURROGATES),
-            "reasoning": self._reasoning.decode(errors=_SURROGATES),
+            self._reasoning_field: self._reasoning.decode(errors=_SURROGATES),
             "tool_calls": list(self._tool_calls.values()),
         }
         choice = {"message": message, "finish_reason": self.finish_reason, "logprobs": {"content": self._last_tokens}}
@@ -186,6 +189,7 @@ class ReplyStream:
             arguments = function.get("arguments")
             arguments = arguments or "" if isinstance(arguments, str | None) else json.dumps(arguments)
             call["id"] = call["id"] or piece.get("id")
+            call["extra_content"] = call.get("extra_content") or piece.get("extra_content")
             call["function"]["name"] = call["function"]["name"] or function.get("name")
             call["function"]["arguments"] += arguments
             self.num_characters += len(arguments)

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.config import check_recipe
-from quorum.generator.methods.independent import SamplingPlan
+from quorum.generator.batch import SamplingPlan
 from quorum.models.prompts import SolutionPrompt
 from quorum.pipelines.model_stages import VllmOptions, sample_problems
 from quorum.pipelines.self_training.recipe import (

@@ -19,6 +19,7 @@ from quorum.reranking.report.markdown import metric_cells, table_note
 from quorum.reranking.report.page.document import PageSection, notes, render_document, tile
 from quorum.reranking.report.page.problems import listed_problems, page_data
 from quorum.reranking.report.report import Report
+from quorum.reranking.report.rounds import rounds_sentence, rounds_table
 
 
 def render_page(report: Report, graded: Graded, *, reranker: CrossValidation | None = None) -> Iterator[str]:
@@ -36,7 +37,9 @@ def render_page(report: Report, graded: Graded, *, reranker: CrossValidation | N
     doubts = report.reading.doubts if report.reading else ()
     warnings = [warning for warning in report.warnings if warning not in doubts]
     confidence = "Score quality" if report.score_quality is not None else "Confidence"
+    rounds = report.rounds and block_html(rounds_sentence(report.rounds)) + block_html(rounds_table(report.rounds))
     sections = [
+        PageSection("rounds", "Rounds", rounds or "", is_folded=False),
         PageSection("samples", "Number of samples", curves, is_folded=False),
         PageSection("findings", "Findings", block_html(sentences) + notes(warnings), is_folded=False),
         PageSection(

@@ -14,7 +14,7 @@ import pytest
 
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.generator import sampling
-from quorum.generator.methods.independent import SamplingPlan, sample_rows
+from quorum.generator.batch import SamplingPlan, sample_rows
 from quorum.generator.sampling import sample_file
 from quorum.generator.tally import SampleTally
 from quorum.models import Completion, Request, SamplingParams

@@ -16,8 +16,9 @@ from quorum.evaluator.generative.methods import (
     translations,
     written_verdicts,
 )
-from quorum.evaluator.generative.reply_evaluator import ReplyEvaluator, last_verdict, quoted, verdict_prob
+from quorum.evaluator.generative.reply_evaluator import ReplyEvaluator, last_verdict, verdict_prob
 from quorum.evaluator.scored_files import REPLIES_PER_BLOCK, score_file
+from quorum.models.prompts import quoted
 from quorum.models.protocols import MAX_TOKENS, Completion
 from quorum.models.scripted import ScriptedEngine
 from quorum.reranking.strategies import select

@@ -10,8 +10,9 @@ from quorum.answers import cluster
 from quorum.errors import InputError
 from quorum.problems import ProblemRow
 from quorum.programs.sandbox import check_available
-from quorum.programs.testing import CPU_S, SampledProgram, grade_programs, run_blocks, run_tests
+from quorum.programs.testing import CPU_S, SampledProgram, grade_programs, run_tests
 from quorum.samples import Row
+from tests.conditions import is_available, needs_bubblewrap
 
 SQUARE = "def square(x):\n    return x * x\n"
 PROBLEM = ProblemRow(
@@ -26,17 +27,6 @@ SUM = ProblemRow(
     problem="Add the numbers on each line.",
     tests=[{"input": "1 2\n3 4\n", "output": "3\n7"}, {"input": "0.1 0.2", "output": "0.3\n"}],
 )
-
-
-def is_available() -> bool:
-    try:
-        check_available()
-    except InputError:
-        return False
-    return True
-
-
-needs_bubblewrap = pytest.mark.skipif(not is_available(), reason="bubblewrap may not be used here")
 
 
 def test_an_old_bubblewrap_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -183,12 +173,6 @@ def test_the_behavior_takes_the_place_of_the_answer() -> None:
     graded = grade_programs([SampledProgram(row, PROBLEM) for row in rows])
     assert cluster([row.predicted_answer for row in graded]) == [0, 0, 1, 1, None]
     assert [row.symbolic_correct for row in graded] == [True, True, False, False, False]
-
-
-@needs_bubblewrap
-def test_blocks_share_their_variables() -> None:
-    assert run_blocks(["x = 2\nprint('earlier')", "print(x * 21)"]) == "42"
-    assert run_blocks(["1 / 0", "print(y)"]) == "NameError: name 'y' is not defined"
 
 
 def test_behaviors_are_never_merged() -> None:

@@ -8,7 +8,7 @@ import pytest
 
 import quorum
 from quorum.evaluator.training.graded_samples import read_groups
-from quorum.generator.methods.independent import SamplingPlan, sample_rows
+from quorum.generator.batch import SamplingPlan, sample_rows
 from quorum.models import SamplingParams
 from quorum.models.prompts import DEFAULT_PROMPT
 from quorum.models.scripted import ScriptedEngine

@@ -1,0 +1,146 @@
+"""Python in the loop: the model calls an interpreter while it writes. It is a generator, so any method can use it."""
+
+import os
+from collections.abc import Iterator, Sequence
+from concurrent.futures import Future
+from dataclasses import replace
+from functools import cache
+
+from quorum.errors import InputError
+from quorum.generator.calls.protocols import protocol_for
+from quorum.generator.calls.transcript import Transcript
+from quorum.generator.calls.turns import BAD_CALL, Call
+from quorum.models import Completion, Request, Sampler, SamplingParams
+from quorum.models.capabilities import draws_in_tasks
+from quorum.models.remote.event_loop import event_loop, run, submit
+from quorum.models.remote.sample_tasks import Draw, in_tasks
+from quorum.programs.interpreter import Interpreter, Interpreters
+
+
+class WithPython:
+    """A generator whose samples each have an interpreter. Call `check_interpreter` first.
+
+    On a server, each sample goes its own way. A local model writes one turn of all samples at a time, and their code
+    runs meanwhile.
+    """
+
+    def __init__(self, sampler: Sampler) -> None:
+        self.sampler, self.protocol = sampler, protocol_for(sampler.name)
+        self.name = f"{sampler.name} with Python"
+        self.has_slots = draws_in_tasks(sampler) is not None
+
+    def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
+        """See `Sampler`. `max_tokens` limits each turn, and no turn starts once the sample has that many."""
+        if self.has_slots:
+            yield from in_tasks(self, requests, params)
+            return
+        places = [(number, sample) for number, request in enumerate(requests) for sample in range(len(request.seeds))]
+        size = _interpreters().num_seats
+        for start in range(0, len(places), size):
+            yield from self._turn_by_turn(places[start : start + size], requests, params)
+
+    def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
+        """See `DrawsInTasks`."""
+        return _PythonDraw(self, request, sample, params)
+
+    def _turn_by_turn(
+        self, places: Sequence[tuple[int, int]], requests: Sequence[Request], params: SamplingParams
+    ) -> Iterator[Completion]:
+        protocol = self.protocol
+        transcripts = [
+            Transcript(protocol, protocol.first(requests[number], params), sample, params.max_tokens)
+            for number, sample in places
+        ]
+        interpreters = [Interpreter(_interpreters(), transcript.request.seeds[0]) for transcript in transcripts]
+        writing = list(range(len(places)))
+        running: dict[int, Future[list[str]]] = {}
+        try:
+            run(_interpreters().reserve(interpreters))
+            while writing:
+                asked, running = [transcripts[i].request for i in writing], {}
+                for part in self.sampler.sample(asked, protocol.params(params, is_remote=False)):
+                    i = writing[part.request]
+                    if calls := transcripts[i].add(part):
+                        running[i] = submit(_outputs(interpreters[i], calls))
+                    else:
+                        yield replace(transcripts[i].completion, request=places[i][0], sample=places[i][1])
+                for i, outputs in running.items():
+                    transcripts[i].answer(outputs.result())
+                writing = sorted(running)
+        finally:
+            for outputs in running.values():
+                outputs.cancel()
+            for interpreter in interpreters:
+                event_loop().call_soon_threadsafe(interpreter.close)
+
+
+class _PythonDraw:
+    """One sample on a server; see `Draw`. Cancelling it ends its interpreter."""
+
+    def __init__(self, generator: WithPython, request: Request, sample: int, params: SamplingParams) -> None:
+        self._generator, self._request, self._sample, self._params = generator, request, sample, params
+        self._transcript: Transcript | None = None
+        self._turn: Draw | None = None
+
+    @property
+    def is_open(self) -> bool:
+        return self._turn is not None and self._turn.is_open
+
+    async def complete(self) -> Completion:
+        interpreter = Interpreter(_interpreters(), self._request.seeds[self._sample])
+        try:
+            await _interpreters().reserve([interpreter])
+            transcript, params, part = await self._first_turn()
+            while calls := transcript.add(part):
+                self._turn = None
+                transcript.answer(await _outputs(interpreter, calls))
+                part = await self._ask(transcript.request, 0, params)
+            self._turn = None
+            return transcript.completion
+        finally:
+            interpreter.close()
+
+    async def _first_turn(self) -> tuple[Transcript, SamplingParams, Completion]:
+        """If the server refuses the protocol, all samples go on with the next one."""
+        while True:
+            protocol = self._generator.protocol
+            first, params = protocol.first(self._request, self._params), protocol.params(self._params, is_remote=True)
+            try:
+                part = await self._ask(first, self._sample, params)
+                instead = protocol.instead(part.error or "")
+            except InputError as error:
+                if (instead := protocol.instead(str(error))) is None:
+                    raise
+            if instead is None:
+                self._transcript = Transcript(protocol, first, self._sample, self._params.max_tokens)
+                return self._transcript, params, part
+            if self._generator.protocol is protocol:
+                self._generator.protocol = instead
+
+    async def _ask(self, request: Request, sample: int, params: SamplingParams) -> Completion:
+        sampler = draws_in_tasks(self._generator.sampler)
+        assert sampler is not None
+        self._turn = sampler.draw(request, sample, params)
+        return await self._turn.complete()
+
+    def cancelled(self) -> Completion:
+        earlier = self._transcript.parts if self._transcript else []
+        last = self._turn.cancelled() if self._turn else Completion(0, 0, "", 0, 0, "cancelled")
+        return replace(
+            last,
+            num_tokens=last.num_tokens + sum(part.num_tokens for part in earlier),
+            num_reread_tokens=sum(part.num_prompt_tokens for part in earlier[1:]),
+        )
+
+
+async def _outputs(interpreter: Interpreter, calls: Sequence[Call]) -> list[str]:
+    return [await interpreter.run(call.code) if call.is_readable else BAD_CALL for call in calls]
+
+
+def _interpreters() -> Interpreters:
+    return _of_process(os.getpid())
+
+
+@cache
+def _of_process(pid: int) -> Interpreters:
+    return Interpreters()
