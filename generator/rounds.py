@@ -41,8 +41,8 @@ class Rounds:
 
     def goes_on(self, problem: Problem, samples: Sequence[Candidate]) -> bool:
         """Whether another round follows these samples, which are all so far. It does not once their answers agree."""
-        last = self._by_round(samples)[-1]
-        if len(samples) >= self.n * self.num_rounds or not readable(last):
+        *_, last = [[], *self._by_round(samples)]
+        if len(samples) >= self.n * self.num_rounds or len(last) < self.n or not readable(last):
             return False
         labels = self._labels(problem, [sample for sample in last if not sample.has_failed])
         return len(labels) < 2 or None in labels or len(set(labels)) > 1

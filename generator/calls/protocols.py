@@ -22,8 +22,9 @@ class Fenced:
 
     forms: tuple[Form, ...] = FORMS
 
-    def params(self, params: SamplingParams, *, is_remote: bool) -> SamplingParams:
-        return replace(params, stop_strings=(*params.stop_strings, STOP))
+    def params(self, params: SamplingParams, *, is_first: bool, is_remote: bool) -> SamplingParams:
+        """Only the first turn ends at STOP. Later, chat models quote their code and its output before they answer."""
+        return replace(params, stop_strings=(*params.stop_strings, STOP)) if is_first else params
 
     def first(self, request: Request, params: SamplingParams) -> Request:
         return request
@@ -46,10 +47,11 @@ class Fenced:
 class Tools(Fenced):
     """The model is also offered a function. Servers get it as `tools`, and local models through their template."""
 
-    def params(self, params: SamplingParams, *, is_remote: bool) -> SamplingParams:
+    def params(self, params: SamplingParams, *, is_first: bool, is_remote: bool) -> SamplingParams:
         tools = {"tools": [PYTHON_TOOL]}
         extra = tools if is_remote else {TEMPLATE_OPTIONS: {**params.extra_body.get(TEMPLATE_OPTIONS, {}), **tools}}
-        return replace(super().params(params, is_remote=is_remote), extra_body={**params.extra_body, **extra})
+        params = super().params(params, is_first=is_first, is_remote=is_remote)
+        return replace(params, extra_body={**params.extra_body, **extra})
 
     def instead(self, error: str) -> Fenced | None:
         return Fenced() if "tool" in error.lower() else None
@@ -72,7 +74,7 @@ class Harmony(_Raw):
 
     forms: tuple[Form, ...] = ("harmony",)
 
-    def params(self, params: SamplingParams, *, is_remote: bool) -> SamplingParams:
+    def params(self, params: SamplingParams, *, is_first: bool, is_remote: bool) -> SamplingParams:
         return params
 
     def first(self, request: Request, params: SamplingParams) -> Request:
@@ -110,6 +112,9 @@ class Inline(_Raw):
     system: str = ""
     question: str = "{}"
     opening: str = ""
+
+    def params(self, params: SamplingParams, *, is_first: bool, is_remote: bool) -> SamplingParams:
+        return replace(params, stop_strings=(*params.stop_strings, STOP))
 
     def first(self, request: Request, params: SamplingParams) -> Request:
         *earlier, (role, question) = _without_hint(request)

@@ -58,7 +58,7 @@ class Transcript:
         """A block only illustrates the solution if it has run before, or if the model calls Python in another form."""
         turn = read_turn(part, self._protocol.forms, number=len(self._turns))
         has_other_form = any(earlier.form != "fenced" for earlier in self._turns)
-        if turn.form == "fenced" and (has_other_form or turn.calls[0] in self._calls):
+        if turn.form == "fenced" and not self.request.is_raw and (has_other_form or turn.calls[0] in self._calls):
             return read_turn(part, ())
         return turn
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import cache
 
 from quorum.errors import InputError
-from quorum.generator.calls.protocols import protocol_for
+from quorum.generator.calls.protocols import Fenced, protocol_for
 from quorum.generator.calls.transcript import Transcript
 from quorum.generator.calls.turns import BAD_CALL, Call
 from quorum.models import Completion, Request, Sampler, SamplingParams
@@ -58,7 +58,8 @@ class WithPython:
             run(_interpreters().reserve(interpreters))
             while writing:
                 asked, running = [transcripts[i].request for i in writing], {}
-                for part in self.sampler.sample(asked, protocol.params(params, is_remote=False)):
+                own = protocol.params(params, is_first=not transcripts[writing[0]].parts, is_remote=False)
+                for part in self.sampler.sample(asked, own):
                     i = writing[part.request]
                     if calls := transcripts[i].add(part):
                         running[i] = submit(_outputs(interpreters[i], calls))
@@ -90,7 +91,10 @@ class _PythonDraw:
         interpreter = Interpreter(_interpreters(), self._request.seeds[self._sample])
         try:
             await _interpreters().reserve([interpreter])
-            transcript, params, part = await self._first_turn()
+            protocol, part = await self._first_turn()
+            first = protocol.first(self._request, self._params)
+            transcript = self._transcript = Transcript(protocol, first, self._sample, self._params.max_tokens)
+            params = protocol.params(self._params, is_first=False, is_remote=True)
             while calls := transcript.add(part):
                 self._turn = None
                 transcript.answer(await _outputs(interpreter, calls))
@@ -100,20 +104,19 @@ class _PythonDraw:
         finally:
             interpreter.close()
 
-    async def _first_turn(self) -> tuple[Transcript, SamplingParams, Completion]:
+    async def _first_turn(self) -> tuple[Fenced, Completion]:
         """If the server refuses the protocol, all samples go on with the next one."""
         while True:
             protocol = self._generator.protocol
-            first, params = protocol.first(self._request, self._params), protocol.params(self._params, is_remote=True)
+            params = protocol.params(self._params, is_first=True, is_remote=True)
             try:
-                part = await self._ask(first, self._sample, params)
+                part = await self._ask(protocol.first(self._request, self._params), self._sample, params)
                 instead = protocol.instead(part.error or "")
             except InputError as error:
                 if (instead := protocol.instead(str(error))) is None:
                     raise
             if instead is None:
-                self._transcript = Transcript(protocol, first, self._sample, self._params.max_tokens)
-                return self._transcript, params, part
+                return protocol, part
             if self._generator.protocol is protocol:
                 self._generator.protocol = instead
 
