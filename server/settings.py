@@ -26,7 +26,7 @@ class KeySettings(Section):
     """An API key. Only its SHA-256 is stored."""
 
     name: Annotated[str, Field(pattern=r"^[A-Za-z0-9._-]{1,64}$", description="Shown in the log.")]
-    sha256: Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
+    sha256: Annotated[str, Field(pattern=r"^[0-9a-f]{64}$", description="From `quorum serve --new-key NAME`.")]
     tokens_per_minute: int | None = Field(None, ge=1, description="Limit on n x max_tokens; null: no limit.")
     concurrent: int | None = Field(None, ge=1, description="Limit on concurrent requests; null: no limit.")
 
@@ -42,7 +42,8 @@ class HistorySettings(Section):
     enabled: bool = Field(True, description="Store questions and answers.")
     url: str = Field(
         default_factory=_default_history_url,
-        description="sqlite:///FILE, or postgresql://USER:PASSWORD@HOST:PORT/DATABASE with the extra `postgres`.",
+        description="sqlite:///FILE, by default in ~/.local/state/quorum/; or "
+        "postgresql://USER:PASSWORD@HOST:PORT/DATABASE with the extra `postgres`.",
     )
     max_age_days: float | None = Field(90, gt=0, description="Older solves are deleted; null: never.")
     max_solves: int | None = Field(10_000, ge=1, description="Only the newest are kept; null: all.")
@@ -51,11 +52,13 @@ class HistorySettings(Section):
 class ServeSettings(Section):
     """All settings of the server."""
 
-    host: str = "127.0.0.1"
-    port: int = Field(8000, ge=0, le=65535, description="0 picks a free port.")
-    generator: str = "embedded"
+    host: str = Field("127.0.0.1", description="The address to listen on.")
+    port: int = Field(
+        8000, ge=0, le=65535, description="0 picks a free port. If a local model server has 8000, the default is 8001."
+    )
+    generator: str = Field("embedded", description="The model that writes solutions.")
     evaluator: str | None = Field(None, description="`none`: majority vote; null: the generator's default evaluator.")
-    device: str | None = None
+    device: str | None = Field(None, description="For local models; null: a GPU if there is one.")
     sampling: GeneratorOptions = Field(
         GeneratorOptions(), description="Prompt and sampling, as in `quorum solve`. Requests may override some of it."
     )
@@ -88,7 +91,7 @@ class ServeSettings(Section):
     max_request_tokens: int = Field(
         262_144,
         ge=1,
-        description="Limit on n x max_tokens of one request. "
+        description="Limit on n x max_tokens of one request, or of one of its rounds. "
         "By default, at least enough for `default_n` whole samples.",
     )
     max_body_bytes: int = Field(80 * 2**20, ge=1024, description="By default, 4 MiB for routes that take no solutions.")
@@ -101,9 +104,11 @@ class ServeSettings(Section):
     )
     body_timeout_s: float = Field(15.0, gt=0, description="Time for a request body to arrive, per 4 MiB.")
     keep_alive_s: float = Field(10.0, gt=0, description="Time between keep-alive comments in a silent stream.")
-    drain_s: float = Field(30.0, ge=0, description="Time for running requests to finish after SIGTERM.")
+    drain_s: float = Field(
+        30.0, ge=0, description="Time for running requests to finish after SIGTERM; then they get the answer so far."
+    )
     cache_entries: int = Field(1024, ge=0, description="Answers to keep for identical requests; 0: no cache.")
-    log_questions: bool = False
+    log_questions: bool = Field(False, description="Include questions in the log, which has one JSON object per line.")
     history: HistorySettings = HistorySettings()
 
 

@@ -47,9 +47,7 @@ class Transcript:
         self._turns.append(turn)
         self._messages.append(turn.message)
         self._texts += [turn.text.strip(), *(f"```python\n{_inert(call.code)}\n```" for call in turn.calls)]
-        num_written = len(part.text) + len(part.reasoning or "")
-        is_cut = turn.form in ("tagged", "fenced") and num_written > len(turn.message["content"]) + len(turn.reasoning)
-        self._num_kept += part.num_tokens * (len(turn.message["content"]) / num_written if is_cut else 1)
+        self._num_kept += _num_kept(part, turn)
         is_too_long = self._max_tokens is not None and self._num_kept >= self._max_tokens
         self._is_cut_off = bool(turn.calls) and (is_too_long or len(earlier) >= MAX_CALLS)
         return () if self._is_cut_off else turn.calls
@@ -75,7 +73,7 @@ class Transcript:
         self._texts[-len(shown) :] = blocks
         self._messages += turn.answers(shown)
         seed = sample_seed(self._seed, "turn", len(self._turns))
-        self.request = replace(self._protocol.next(self.request, turn, shown), seeds=(seed,))
+        self.request = replace(self._protocol.next(self.request, turn, shown), seeds=(seed,), is_urgent=True)
         if self.request.on_text is not None:
             streamed = blocks if turn.form == "tools" else map(output_block, shown)
             self.request.on_text(0, "\n" + "\n".join(streamed) + "\n")
@@ -106,6 +104,13 @@ class Transcript:
             turns=tuple(self._messages) if has_text else (),
             num_reread_tokens=sum(part.num_prompt_tokens for part in self.parts[1:]),
         )
+
+
+def _num_kept(part: Completion, turn: Turn) -> float:
+    """The tokens of a turn without what followed its calls, such as a base model's imagined output."""
+    written, kept = len(part.text) + len(part.reasoning or ""), len(turn.message["content"])
+    is_shortened = turn.form in ("tagged", "fenced") and written > kept + len(turn.reasoning)
+    return part.num_tokens * (kept / written if is_shortened else 1)
 
 
 def _inert(text: str) -> str:

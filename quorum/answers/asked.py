@@ -27,7 +27,7 @@ def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
     """Write an answer in the form that the problem asks for; most problems leave it unchanged.
 
     With `(C) 42` among the choices, `C. 42`, `(C)` and `42` are all `C`, and `A, C and D` is `ACD`. After "Find m + n",
-    `m + n = 11` is 11. docs/answers.md lists all rules. Apply this to the expected answer as well.
+    `m + n = 11` is 11. docs/answers.md has examples. Apply this to the expected answer as well.
 
     Args:
         expected: given for grading only. Variables may then be renamed, so the result is not meant to be shown.

@@ -34,7 +34,8 @@ _WRAPPED = re.compile(r"""#{1,3}\s*([^#\s].*)|\[(["'])([^"',]+)\2\]""")  # a tit
 def extract_answer(text: str, *, problem: str | None = None, last_number: bool = True) -> str | None:
     r"""Find the final answer of a solution, written as in the text; None if there is none.
 
-    1. Reasoning is skipped: `<think>...</think>`, or everything after a `<think>` that never closes.
+    1. Reasoning is skipped: `<think>...</think>`, or everything after a `<think>` that never closes. So are blocks of
+       Python with their output.
     2. The last box (`\boxed{}`), tag (`<answer>...</answer>`) or statement ("The answer is ...", `#### ...`, 答案是)
        wins: "\boxed{12}. Wait. Final answer: 13" is 13, "The answer is 4? No: \boxed{5}" is 5. Vague statements ("the
        answer is nice") and hypothetical ones ("if n were 3, the answer would be 7") count only if nothing else does.
@@ -46,7 +47,7 @@ def extract_answer(text: str, *, problem: str | None = None, last_number: bool =
     If the `problem` lists choices, the answer is the letter of a choice: "The answer is C. 42" is C.
 
     Units, percent signs and LaTeX are kept, because `grade` understands them. Answers over 2,000 characters are
-    skipped, and only the last 50,000 characters of a solution are read. All rules, with examples: docs/answers.md.
+    skipped, and only the last 50,000 characters of a solution are read. docs/answers.md has examples.
     """
     return read_sample(text, problem=problem, last_number=last_number).answer
 

@@ -38,7 +38,8 @@ _PROMPT = re.compile(
     r"|(?:(?<=sentence｜>)[^<]{0,2000}+)?<｜User｜>)"
 )
 _PROMPT_END = re.compile(rf"(?:{REPLY_HEADER.pattern})(?:\s*<\|im_start\|>think\b)?|\n(?:assistant|model)\n")
-_CALL = re.compile(r"^```python\n(?:(?!^```).)*+```\n```output\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
+_CODE = re.compile(r"^```python\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
+_CALL = re.compile(_CODE.pattern + r"\n```output\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
 _TAIL = 4_000  # characters; most solutions after reasoning are shorter
 
 
@@ -67,11 +68,14 @@ def without_prompt(text: str) -> str:
 
 
 def without_calls(text: str) -> tuple[str, bool]:
-    """Remove blocks of Python with their outputs, and say whether the text ends with one."""
+    """Remove blocks of Python with their outputs, and say whether the text ends with one.
+
+    Such a text also loses its other blocks of Python, because models quote their code after they have answered.
+    """
     if "```output" not in text:
         return text, False
     parts = _CALL.split(text)
-    return "".join(parts), len(parts) > 1 and not parts[-1].strip()
+    return (_CODE.sub("", "".join(parts)), not parts[-1].strip()) if len(parts) > 1 else (text, False)
 
 
 def _last_close(text: str, floor: int) -> int:

@@ -69,7 +69,7 @@ def rerank(
         problem: the question. If it lists choices, the letter and the value of a choice are the same answer.
         evaluator: a reranker from `quorum.train_reranker`, or its file; it uses `scores` if it learned from some. Or
             any evaluator that `Solver` takes, which then scores the texts and stays loaded.
-        strategy: `majority`, `best-of-n`, `weighted` or a name from docs/report.md. The default is a reranker's most
+        strategy: `majority`, `best-of-n`, `weighted` or a name from docs/choosing.md. The default is a reranker's most
             probable answer; with scores the weighted vote, `w.rr.majk`; otherwise the majority vote, `maj1`.
         k: number of largest clusters that `rr.majk` and `w.rr.majk` choose from.
         top_n: number of best-scored solutions that vote in `maj1.topn`.

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 from quorum.api.sample_data import sample_files
+from quorum.commands.model_options import add_device_argument
 from quorum.commands.options import (
-    add_device_argument,
     add_grade_arguments,
     add_limit_argument,
     add_size_arguments,

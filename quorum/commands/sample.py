@@ -12,11 +12,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read
+from quorum.commands.model_options import add_generator_argument, add_sampling_arguments
 from quorum.commands.options import (
     add_bulk_arguments,
-    add_generator_argument,
     add_limit_argument,
-    add_sampling_arguments,
     bulk_evaluator,
     chunk,
     chunk_output,

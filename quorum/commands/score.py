@@ -10,11 +10,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from quorum.commands.files import OUTPUT_HELP, check_not_read, print_counts
+from quorum.commands.model_options import ASKING_HELP, MODEL_HELP, add_device_argument
 from quorum.commands.options import (
-    ASKING_HELP,
-    MODEL_HELP,
     add_bulk_arguments,
-    add_device_argument,
     add_limit_argument,
     add_read_arguments,
     bulk_evaluator,

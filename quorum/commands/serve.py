@@ -9,7 +9,7 @@ import re
 import secrets
 from typing import TYPE_CHECKING
 
-from quorum.commands.options import add_solving_arguments, setting_overrides
+from quorum.commands.model_options import add_solving_arguments, setting_overrides
 from quorum.errors import InputError
 
 if TYPE_CHECKING:

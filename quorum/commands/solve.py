@@ -13,7 +13,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, output_file
-from quorum.commands.options import SETTINGS, add_solving_arguments, positive, setting_overrides
+from quorum.commands.model_options import SETTINGS, add_solving_arguments, setting_overrides
+from quorum.commands.options import positive
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.reranking.display.numbers import counted
 from quorum.terminal import inert

@@ -16,13 +16,8 @@ from pathlib import Path
 from typing import Any
 
 from quorum.commands.files import check_file, check_not_read
-from quorum.commands.options import (
-    add_device_argument,
-    add_grade_arguments,
-    add_limit_argument,
-    positive,
-    sample_options,
-)
+from quorum.commands.model_options import add_device_argument
+from quorum.commands.options import add_grade_arguments, add_limit_argument, positive, sample_options
 from quorum.errors import InputError, unknown
 from quorum.reranking.display.numbers import counted
 from quorum.terminal import Progress, inert

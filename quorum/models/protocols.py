@@ -87,6 +87,7 @@ class Request:
             block. A sample that is drawn again after a failure starts over. Only engines for servers call it.
         is_raw: `prompt` is in the model's chat format already, and may end within a reply. It is sent as plain text.
             Hosted services refuse it, because some would put it into their template again.
+        is_urgent: goes ahead of the caller's other requests to a server, because it continues a sample.
     """
 
     prompt: str
@@ -97,6 +98,7 @@ class Request:
     api_messages: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
     on_text: Callable[[int, str], None] | None = field(default=None, compare=False)
     is_raw: bool = False
+    is_urgent: bool = field(default=False, compare=False)
 
     @property
     def chat_messages(self) -> list[dict[str, str]]:

@@ -4,8 +4,7 @@ The result is the same as from `quorum sample`, `quorum score` and `quorum reran
 scores each distinct text once, and only in clusters that the strategy may choose from.
 """
 
-from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from time import perf_counter
@@ -37,6 +36,7 @@ from quorum.reranking.strategies import VOTE
 from quorum.seeds import sample_seed
 from quorum.solving.conversation import Conversation, without_unopposed
 from quorum.solving.events import Event, SamplesClustered, SampleScored, Solved
+from quorum.solving.notes import choice_notes, failure_notes, first_error, model_notes, round_notes
 from quorum.solving.result import SolvedProblem, Timings, Usage
 from quorum.solving.sampling import OnlineVote, Sampling
 from quorum.types import Candidate, Problem
@@ -156,7 +156,7 @@ class ProblemSolver:
         drawn = without_unopposed(list(sampling.candidates.values()))
         if all(candidate.has_failed for candidate in drawn):
             all_failed = f"{self._sampler.name}: all {options.num_samples} samples failed"
-            raise sampling.error or QuorumError(all_failed + _first_error(sampling))
+            raise sampling.error or QuorumError(all_failed + first_error(sampling))
         generate_s = perf_counter() - start_s - scorer.took_s
 
         has_rounds = self._rounds.num_rounds > 1
@@ -219,7 +219,7 @@ class ProblemSolver:
     def _solution(self, choice: Choice, sampling: Sampling, scorer: CachedScorer, timings: Timings) -> SolvedProblem:
         budget = self._options.num_samples
         num_asked = budget if sampling.stopped in (None, "budget") else len(sampling.completions)
-        failures = _failures(sampling, num_asked, choice, scorer)
+        failures = failure_notes(sampling, num_asked, choice, scorer)
         given = choice.given
         return SolvedProblem(
             answer=None if given is None else given.answer,
@@ -230,9 +230,9 @@ class ProblemSolver:
             reason=choice.reason,
             degraded=bool(failures),
             notes=_distinct(
-                *_how_chosen(choice, has_evaluator=self._evaluator is not None),
-                *_rounds_note(self._rounds, choice, sampling),
-                *_mixed(choice.candidates),
+                *choice_notes(choice, has_evaluator=self._evaluator is not None),
+                *round_notes(self._rounds, choice, sampling),
+                *model_notes(choice.candidates),
                 *failures,
                 *self._server_notes(sampling),
                 *(stop.note(sampling.stopped, num_asked, budget) if (stop := self._options.stop) else ()),
@@ -360,51 +360,3 @@ def _usage(sampling: Sampling, scorer: CachedScorer) -> Usage:
         + sum(c.num_reread_tokens for c in paid),
         num_cut_off=sum(completion.finish_reason == "length" for completion in drawn),
     )
-
-
-def _failures(sampling: Sampling, num_asked: int, choice: Choice, scorer: CachedScorer) -> list[str]:
-    """A sentence for samples that failed, and one for scores that are missing."""
-    sentences = []
-    if num_failed := num_asked - len(choice.candidates):
-        why = f": {sampling.error}" if sampling.error else f"{_first_error(sampling)}."
-        sentences.append(f"{num_failed} of {num_asked} samples failed{why}")
-    number = choice.candidates[0].round
-    if any(c.round > number for c in sampling.candidates.values()) or (sampling.error and not num_failed):
-        why = str(sampling.error or "most of its samples have no answer.")
-        sentences.append(f"A later round failed, so round {number} decides: {why}")
-    if scorer.error is not None or choice.fell_back:
-        why = str(scorer.error or "it could not score any solution.")
-        sentences.append(f"The evaluator returned no scores, so the majority vote chose the answer: {why}")
-    return sentences
-
-
-def _how_chosen(choice: Choice, *, has_evaluator: bool) -> list[str]:
-    """What users should know about the choice, or why there is none."""
-    notes = []
-    if choice.clusters and choice.winner is not None and not has_evaluator and choice.strategy == VOTE:
-        notes.append("There is no evaluator, so the majority vote chose the answer.")
-    if choice.winner is not None and choice.is_tied:
-        notes.append("Another answer ranked equally, so one was chosen at random.")
-    if num_cut_off := sum(candidate.is_cut_off for candidate in choice.candidates):
-        notes.append(f"{num_cut_off} of {len(choice.candidates)} samples reached the token limit.")
-    return notes
-
-
-def _rounds_note(rounds: Rounds, choice: Choice, sampling: Sampling) -> list[str]:
-    if rounds.num_rounds == 1:
-        return []
-    num_done = -(-len(sampling.candidates) // rounds.n)
-    why = ", since the answers agree" if num_done < rounds.num_rounds and len(choice.clusters) == 1 else ""
-    return [f"The method {rounds.method.name} took {num_done} of {rounds.num_rounds} rounds{why}."]
-
-
-def _mixed(candidates: Sequence[Candidate]) -> list[str]:
-    """How many samples each model wrote, if there are several."""
-    counts = Counter(candidate.model for candidate in candidates)
-    shares = ", ".join(f"{number} of {model}" for model, number in counts.items())
-    return [f"The samples come from several models: {shares}."] if len(counts) > 1 else []
-
-
-def _first_error(sampling: Sampling) -> str:
-    errors = [completion.error for _, completion in sorted(sampling.completions.items()) if completion.error]
-    return f", the first with: {errors[0]}" if errors else ""

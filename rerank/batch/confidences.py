@@ -64,8 +64,8 @@ class RowScorer:
         if isinstance(self.evaluator, HasSelector):
             choice = self._choose(rows)
             whole = choice
-            if len(choice.candidates) < len(rows):  # a greedy sample does not vote, but needs a score
-                whole = self._choose([row.model_copy(update={"temperature": None}) for row in rows])
+            if len(choice.candidates) < len(rows):  # greedy samples and earlier rounds do not vote, but need scores
+                whole = self._choose([row.model_copy(update={"temperature": None, "parents": None}) for row in rows])
             by_sample = {**whole.new_scores, **choice.new_scores}
             scores: list[float | None] = [by_sample.get(row.sample) or 0.0 for row in rows]
         else:

@@ -33,7 +33,7 @@ class PlanDocument:
         future_problems: number of problems in the next run.
         notes: what to know before trusting the numbers.
         budget: mean tokens per problem that a plan may take; None if there is no limit.
-        held_out: what `chosen` is worth on problems that did not choose it.
+        held_out: what `chosen` achieves on held-out problems.
         reading: how the files were read.
     """
 

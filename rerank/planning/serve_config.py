@@ -53,12 +53,13 @@ def recorded_source(settings: Mapping[str, Any]) -> Source | None:
     names = ("temperature", "top_p", "top_k", "min_p", "presence_penalty")
     used = {name: settings[name] for name in names if settings.get(name)}
     sampling = {**dict.fromkeys(GeneratorOptions.model_fields), **used, **command["sampling"]}
+    unserved = command.get("unserved", ())  # version 0.2 listed --run-code there
     return Source(
         command["generator"],
         sampling=sampling,
         seed=settings.get("seed", 0),
-        unserved=tuple(command.get("unserved", ())),
-        run_code=command.get("run_code", False),
+        unserved=tuple(flag for flag in unserved if flag != "--run-code"),
+        run_code=command.get("run_code", "--run-code" in unserved),
     )
 
 

@@ -8,7 +8,7 @@
 | yaml | a trainer or the server accepts the settings |
 | json | each line is valid |
 
-A comment after an expression is its value. Examples that name a server get one.
+A comment after an expression is its value. Examples that name a server get one. `test_readme.py` runs the README.
 """
 
 import ast
@@ -57,7 +57,7 @@ def pages_with(*languages: str) -> list[str]:
     return [page for page in PAGES if blocks(page, *languages)]
 
 
-@pytest.mark.parametrize("page", pages_with("bash", "python", "javascript"))
+@pytest.mark.parametrize("page", [page for page in pages_with("bash", "python", "javascript") if page != "README.md"])
 def test_runs(page: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}")
@@ -119,7 +119,7 @@ def test_commands_accept_their_arguments(page: str, monkeypatch: pytest.MonkeyPa
             words = shlex.split(line, comments=True)
             if words[:1] == ["make"]:
                 assert re.search(rf"^{words[1]}:", (ROOT / "Makefile").read_text(), re.MULTILINE), line
-            elif "quorum" in words:  # perhaps after `torchrun -m`
+            elif "quorum" in words and words[0] != "git":  # perhaps after `torchrun -m`
                 assert main(words[words.index("quorum") + 1 :]) == 0, line
 
 
@@ -151,14 +151,6 @@ def test_settings_are_accepted(page: str, source: str) -> None:
         except InputError as error:
             refusals.append(str(error))
     assert len(refusals) < len(kinds), "\n".join(refusals)
-
-
-def test_the_readme_shows_the_real_answer(capsys: pytest.CaptureFixture[str]) -> None:
-    """The embedded models stand in for the local one. How far their samples agree differs."""
-    ((_, shown, _),) = blocks("README.md", "jsonc")
-    (question,) = re.findall(r'"question": "(.+?)"', PAGES["README.md"])
-    assert main(["solve", question, "--json"]) == 0
-    assert json.loads(shown).items() <= (json.loads(capsys.readouterr().out) | {"confidence": 1.0}).items()
 
 
 @pytest.mark.parametrize("page", pages_with("json"))

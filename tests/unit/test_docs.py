@@ -51,7 +51,7 @@ def test_the_code_names_pages_that_exist() -> None:
 
 
 @pytest.mark.parametrize(
-    ("page", "names"), [("formats.md", IMPORTERS), ("report.md", STRATEGIES), ("training.md", METHODS)]
+    ("page", "names"), [("formats.md", IMPORTERS), ("choosing.md", STRATEGIES), ("training.md", METHODS)]
 )
 def test_tables_are_complete(page: str, names: dict[str, object]) -> None:
     text = (DOCS / page).read_text(encoding="utf-8")
@@ -63,11 +63,17 @@ def test_the_start_page_lists_every_page() -> None:
     assert [page.name for page in DOCS.glob("*.md") if page.name != "README.md" and f"({page.name})" not in start] == []
 
 
-def test_the_tables_of_settings_are_current() -> None:
-    with_tables = runpy.run_path(str(ROOT / "scripts" / "document_settings.py"))["with_tables"]
-    page = (DOCS / "settings.md").read_text(encoding="utf-8")
-    assert page == with_tables(page), "run python scripts/document_settings.py"
-    assert all(f"`{name}" in page for name in SsftRecipe.model_fields)
+def test_the_reference_is_current() -> None:
+    with_reference = runpy.run_path(str(ROOT / "scripts" / "write_reference.py"))["with_reference"]
+    pages = {name: (DOCS / name).read_text(encoding="utf-8") for name in ("commands.md", "http.md", "settings.md")}
+    assert all(page == with_reference(page) for page in pages.values()), "run python scripts/write_reference.py"
+    assert all(f"`{name}" in pages["settings.md"] for name in SsftRecipe.model_fields)
+    assert "| None |" not in pages["settings.md"]
+
+
+def test_the_manual_is_short() -> None:
+    generated = re.compile(r"<!-- generated: .*?<!-- end of generated -->", re.DOTALL)
+    assert sum(len(generated.sub("", page.read_text(encoding="utf-8")).split()) for page in DOCS.glob("*.md")) <= 20_000
 
 
 def test_every_dependency_has_its_reason() -> None:

@@ -72,7 +72,7 @@ class ServerDraw:
         """
         pool = self._shared.pool
         try:
-            return await pool.request(self._send)
+            return await pool.request(self._send, is_urgent=self._request.is_urgent)
         except RequestFailed:
             await pool.check_answers()
             raise

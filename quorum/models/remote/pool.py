@@ -92,7 +92,11 @@ class ServerPool:
             await self.request(lambda server: server.check_answers(), num_attempts=1)
 
     async def request(
-        self, send: Callable[[ModelServer], Awaitable[Result]], *, num_attempts: int | None = None
+        self,
+        send: Callable[[ModelServer], Awaitable[Result]],
+        *,
+        num_attempts: int | None = None,
+        is_urgent: bool = False,
     ) -> Result:
         """Call a function with a server until it succeeds.
 
@@ -102,7 +106,7 @@ class ServerPool:
         """
         num_attempts = num_attempts or self._num_attempts
         failed: list[Member] = []
-        first_failed_s, is_urgent = math.inf, num_attempts < self._num_attempts
+        first_failed_s, is_urgent = math.inf, is_urgent or num_attempts < self._num_attempts
         while True:
             async with self._connection(failed, is_urgent=is_urgent) as member:
                 begun_s, is_urgent = time.monotonic(), True

@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from lab.studies.results import TABLES
+from lab.studies.results import programs, trained
 
 PAGE = Path(__file__).parents[3] / "docs" / "results.md"
 
 
-@pytest.mark.parametrize("table", TABLES)
+@pytest.mark.parametrize("table", [trained, programs])
 def test_the_page_shows_what_the_command_prints(table: Callable[[], Iterator[str]]) -> None:
     assert "\n".join(table()) in PAGE.read_text(encoding="utf-8")

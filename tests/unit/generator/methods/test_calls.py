@@ -169,3 +169,8 @@ def test_a_block_that_has_run_is_not_run_again():
     transcript.answer(["42"])
     assert not transcript.add(reply("The code\n```python\n6*7\n```\ngives \\boxed{42}."))
     assert extract_answer(transcript.completion.text) == "42"
+
+
+def test_code_that_is_quoted_after_the_answer_is_not_read():
+    code = "```python\nprint(comb(57, 2))\n```"
+    assert extract_answer(f"{code}\n```output\n1596\n```\nThere are 1596 ways. This is the code:\n\n{code}") == "1596"

@@ -152,6 +152,14 @@ def test_rows_hold_the_calls_and_export_keeps_outputs_out_of_completions(server,
     assert records[0]["tools"] == server.asked[-1]["tools"]
 
 
+def test_a_plan_keeps_python(server, tmp_path):
+    problems, samples = tmp_path / "problems.jsonl", str(tmp_path / "samples.jsonl")
+    problems.write_text("\n".join(json.dumps({"problem": f"{i}. {QUESTION}", "answer": "42"}) for i in range(2)))
+    assert main(["sample", str(problems), "--generator", server.url, "--n", "2", "--run-code", "-o", samples]) == 0
+    assert main(["plan", samples, "-o", str(tmp_path / "plan")]) == 0
+    assert "run_code: true" in (tmp_path / "plan" / "serve.yaml").read_text()
+
+
 def post(url, body):
     request = urllib.request.Request(url, json.dumps(body).encode(), {"Content-Type": "application/json"})
     with urllib.request.urlopen(request, timeout=60) as response:

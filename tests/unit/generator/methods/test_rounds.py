@@ -216,3 +216,21 @@ def test_the_report_compares_rounds_with_a_vote_of_equal_cost(server, tmp_path, 
     for command in (["plan", rounds], ["compare", rounds, plain], ["train", "reranker", rounds]):
         assert main([*command, "-o", str(tmp_path / "refused.json")] if command[0] == "train" else command) == 2
         assert "needs independent samples" in capsys.readouterr().err
+
+
+def test_a_reranker_scores_every_round_and_claims_no_calibration(server, tmp_path):
+    problems, rounds, scored = problem_file(tmp_path, 2), str(tmp_path / "rounds.jsonl"), str(tmp_path / "scored.jsonl")
+    rows = (
+        {"problem": f"{i}. {QUESTION}", "gold": "42", "response": writes("", 9 * i + k)}
+        for i in range(30)
+        for k in range(4)
+    )
+    quorum.train_reranker(list(rows)).save(reranker := str(tmp_path / "reranker.json"))
+    assert main(["sample", problems, "--generator", server.url, "--n", "4", "--method", "aggregate", "-o", rounds]) == 0
+    assert main(["score", rounds, "--evaluator", reranker, "-o", scored]) == 0
+    assert all(row.reward_model_score > 0 for row in read_rows([scored]))
+    for arguments in ([scored], [rounds, "--evaluator", reranker]):
+        assert main(["rerank", *arguments, "-o", str(tmp_path / "chosen.jsonl")]) == 0
+        for chosen in map(json.loads, (tmp_path / "chosen.jsonl").read_text().splitlines()):
+            assert chosen["sample"] >= 4
+            assert chosen["confidence_kind"] == "uncalibrated"

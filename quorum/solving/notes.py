@@ -1,0 +1,59 @@
+"""The sentences that a result adds to its answer: what failed, and how the answer was chosen."""
+
+from collections import Counter
+from collections.abc import Sequence
+
+from quorum.generator.rounds import Rounds
+from quorum.reranking.choose import Choice
+from quorum.reranking.scoring import CachedScorer
+from quorum.reranking.strategies import VOTE
+from quorum.solving.sampling import Sampling
+from quorum.types import Candidate
+
+
+def failure_notes(sampling: Sampling, num_asked: int, choice: Choice, scorer: CachedScorer) -> list[str]:
+    """A sentence for samples that failed, and one for scores that are missing."""
+    sentences = []
+    if num_failed := num_asked - len(choice.candidates):
+        why = f": {sampling.error}" if sampling.error else f"{first_error(sampling)}."
+        sentences.append(f"{num_failed} of {num_asked} samples failed{why}")
+    number = choice.candidates[0].round
+    if any(c.round > number for c in sampling.candidates.values()) or (sampling.error and not num_failed):
+        why = str(sampling.error or "most of its samples have no answer.")
+        sentences.append(f"A later round failed, so round {number} decides: {why}")
+    if scorer.error is not None or choice.fell_back:
+        why = str(scorer.error or "it could not score any solution.")
+        sentences.append(f"The evaluator returned no scores, so the majority vote chose the answer: {why}")
+    return sentences
+
+
+def choice_notes(choice: Choice, *, has_evaluator: bool) -> list[str]:
+    """What users should know about the choice, or why there is none."""
+    notes = []
+    if choice.clusters and choice.winner is not None and not has_evaluator and choice.strategy == VOTE:
+        notes.append("There is no evaluator, so the majority vote chose the answer.")
+    if choice.winner is not None and choice.is_tied:
+        notes.append("Another answer ranked equally, so one was chosen at random.")
+    if num_cut_off := sum(candidate.is_cut_off for candidate in choice.candidates):
+        notes.append(f"{num_cut_off} of {len(choice.candidates)} samples reached the token limit.")
+    return notes
+
+
+def round_notes(rounds: Rounds, choice: Choice, sampling: Sampling) -> list[str]:
+    if rounds.num_rounds == 1:
+        return []
+    num_done = max(c.round for c in sampling.candidates.values()) + 1
+    why = ", since the answers agree" if num_done < rounds.num_rounds and len(choice.clusters) == 1 else ""
+    return [f"The method {rounds.method.name} took {num_done} of {rounds.num_rounds} rounds{why}."]
+
+
+def model_notes(candidates: Sequence[Candidate]) -> list[str]:
+    """How many samples each model wrote, if there are several."""
+    counts = Counter(candidate.model for candidate in candidates)
+    shares = ", ".join(f"{number} of {model}" for model, number in counts.items())
+    return [f"The samples come from several models: {shares}."] if len(counts) > 1 else []
+
+
+def first_error(sampling: Sampling) -> str:
+    errors = [completion.error for _, completion in sorted(sampling.completions.items()) if completion.error]
+    return f", the first with: {errors[0]}" if errors else ""

@@ -1,0 +1,138 @@
+"""Write the reference pages in docs/ from `--help`, the OpenAPI document and the descriptions of settings.
+
+    python scripts/write_reference.py
+
+A page marks a place with `<!-- generated: WHAT -->` and `<!-- end of generated -->`. WHAT is `commands`, `routes`, or
+the class of some settings.
+"""
+
+import argparse
+import json
+import re
+from collections.abc import Iterator
+from importlib import import_module
+from pathlib import Path
+from typing import Any, get_args
+
+from pydantic import BaseModel
+from pydantic.fields import FieldInfo
+
+from quorum.cli import COMMANDS
+from quorum.server.app import create_app
+from quorum.server.engine import Models
+from quorum.server.settings import ServeSettings
+from quorum.training.settings import TrainingRecipe
+
+PAGES = sorted((Path(__file__).parents[1] / "docs").glob("*.md"))
+PLACE = re.compile(r"(<!-- generated: ([\w.]+) -->\n).*?(<!-- end of generated -->)", re.DOTALL)
+
+
+def with_reference(page: str) -> str:
+    """The text of a page with current tables. Sections that occur several times are listed where they come first."""
+    listed: set[type] = set()
+
+    def fill(place: re.Match[str]) -> str:
+        module, _, name = place[2].rpartition(".")
+        if module:
+            lines = [*head("setting, with its default"), *rows(getattr(import_module(module), name), "", listed)]
+        else:
+            lines = list({"commands": commands, "routes": routes}[name]())
+        return place[1] + "".join(f"{line}\n" for line in lines) + place[3]
+
+    return PLACE.sub(fill, page)
+
+
+def head(what: str) -> list[str]:
+    return [f"| {what} | meaning |", "| --- | --- |"]
+
+
+def row(name: str, text: str) -> str:
+    return "| " + " | ".join(" ".join(cell.split()).replace("|", "\\|") for cell in (name, text)) + " |"
+
+
+def commands() -> Iterator[str]:
+    described: set[tuple[str, str]] = set()
+    for name, (module, text) in COMMANDS.items():
+        parser = argparse.ArgumentParser(add_help=False, description=f"{text[0].upper()}{text[1:]}.")
+        import_module(f"quorum.commands.{module}").add_arguments(parser)
+        yield from command(name, parser, described)
+
+
+def command(name: str, parser: argparse.ArgumentParser, described: set[tuple[str, str]]) -> Iterator[str]:
+    if subcommands := next((a.choices for a in parser._actions if isinstance(a, argparse._SubParsersAction)), None):
+        for word, subparser in subcommands.items():
+            yield from command(f"{name} {word}", subparser, described)
+        return
+    actions = [a for a in parser._actions if a.help != argparse.SUPPRESS and a.dest != "help"]
+    options = [(usage(action), (action.help or "").replace("%%", "%")) for action in actions]
+    yield from (f"## {name}", "", str(parser.description), "")
+    if new := [row(f"`{flag}`", text) for flag, text in options if (flag, text) not in described]:
+        yield from (*head("option"), *new, "")
+    if shared := [f"`{flag.split()[0]}`" for flag, text in options if (flag, text) in described]:
+        yield from (f"As above: {', '.join(shared)}.", "")
+    described.update(options)
+
+
+def usage(action: argparse.Action) -> str:
+    value = action.metavar or ("|".join(map(str, action.choices)) if action.choices else action.dest.upper())
+    flag = next((flag for flag in action.option_strings if flag.startswith("--")), "")
+    return f"{flag} {'' if action.nargs == 0 else value}".strip()
+
+
+def routes() -> Iterator[str]:
+    document = create_app(ServeSettings(), Models).openapi()
+    for path, operations in document["paths"].items():
+        for method, operation in operations.items():
+            yield from (f"## {method.upper()} {path}", "", operation["description"], "")
+            body = operation.get("requestBody", {}).get("content", {}).get("application/json", {})
+            fields = list(body_fields(body.get("schema", {}), document["components"]["schemas"], ""))
+            yield from (*head("field"), *dict.fromkeys(fields), "") if fields else ()
+
+
+def body_fields(schema: dict[str, Any], schemas: dict[str, Any], place: str) -> Iterator[str]:
+    """A row for each field of a request, and for those of the objects in its lists."""
+    schema = schemas[schema["$ref"].rpartition("/")[2]] if "$ref" in schema else schema
+    for variant in schema.get("anyOf", ()):
+        yield from body_fields(variant, schemas, place)
+    for name, field in schema.get("properties", {}).items():
+        own = next(iter(field.get("anyOf", [field])))
+        limits = [f"{own['minimum']:g} to {own['maximum']:g}."] if {"minimum", "maximum"} <= own.keys() else []
+        required = ["Required."] if name in schema.get("required", ()) else []
+        text = field.get("description") or own.get("description", "")
+        yield row(f"`{place}{name}`", " ".join([*required, text, *limits]))
+        yield from () if place else body_fields(own.get("items", {}), schemas, f"{name}[].")
+
+
+def rows(section: type[BaseModel], place: str, listed: set[type]) -> Iterator[str]:
+    """A row for each setting, followed by those inside it. Recipes inside a recipe have their own table."""
+    owners = {name: next(c for c in section.__mro__ if name in c.__annotations__) for name in section.model_fields}
+    fields = {name: field for name, field in section.model_fields.items() if owners[name] not in listed}
+    listed.update(owners.values(), [section])
+    for name, field in fields.items():
+        key = f"{place}{field.alias or name}"
+        inner = [part for part in classes(field.annotation) if issubclass(part, BaseModel)]
+        is_listed = any(not issubclass(part, TrainingRecipe) for part in inner)
+        if not is_listed or field.default is None:  # else the settings inside it say everything
+            yield f"| {with_default(key, field)} | {field.description} |"
+        for part in inner:
+            if not issubclass(part, TrainingRecipe):
+                yield from rows(part, f"{key}[]." if "tuple" in str(field.annotation) else f"{key}.", listed)
+
+
+def with_default(key: str, field: FieldInfo) -> str:
+    """The setting as a recipe has it by default; only its name if it is off."""
+    if field.is_required():
+        return f"`{key}`, required"
+    return f"`{key}`" if field.default is None or field.default_factory else f"`{key}: {json.dumps(field.default)}`"
+
+
+def classes(annotation: Any) -> list[type]:
+    """The classes within a type."""
+    if isinstance(annotation, type) and not get_args(annotation):
+        return [annotation]
+    return [part for inner in get_args(annotation) for part in classes(inner)]
+
+
+if __name__ == "__main__":
+    for path in PAGES:
+        path.write_text(with_reference(path.read_text(encoding="utf-8")), encoding="utf-8")
