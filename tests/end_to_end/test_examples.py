@@ -8,7 +8,7 @@
 | yaml | a trainer or the server accepts the settings |
 | json | each line is valid |
 
-A comment after an expression is its value. Examples that name a server get one. `test_readme.py` runs the README.
+A comment after an expression is its value. Examples that name a server get one.
 """
 
 import ast
@@ -57,7 +57,7 @@ def pages_with(*languages: str) -> list[str]:
     return [page for page in PAGES if blocks(page, *languages)]
 
 
-@pytest.mark.parametrize("page", [page for page in pages_with("bash", "python", "javascript") if page != "README.md"])
+@pytest.mark.parametrize("page", pages_with("bash", "python", "javascript"))
 def test_runs(page: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}")
