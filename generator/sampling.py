@@ -102,5 +102,4 @@ def _settings(problems: Sequence[ProblemRow], plan: SamplingPlan) -> dict[str, A
         "problems_per_call": plan.problems_per_batch,  # other batches may round differently and change a token
         **({} if plan.stop is None else {"stop": str(plan.stop)}),
         **({} if plan.num_rounds == 1 else {"method": plan.method.name, "rounds": plan.num_rounds}),
-        **({} if plan.critic is None else {"evaluator": plan.critic.name}),
     }

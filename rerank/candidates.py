@@ -64,8 +64,8 @@ def candidate_set(
     """The candidates among the samples of a problem, sorted and clustered.
 
     A sample that failed is no candidate, unless all did. Nor is a greedy sample beside sampled ones. A sample that was
-    cut off or has no answer is one: it joins no cluster, and so lowers the confidence. Of several rounds, only
-    one has candidates; see `last_round`.
+    cut off or has no answer is one: it joins no cluster, and so lowers the confidence. If there are several rounds,
+    only `last_round` votes.
 
     Args:
         labels: a cluster number for each sample, if the answers were compared already.
@@ -90,13 +90,18 @@ def candidate_set(
 
 
 def last_round(samples: list[Candidate]) -> list[Candidate]:
-    """The samples of the last round, unless it has under half as many answers as another, as when it was cut short."""
+    """The samples of the last round. A round with under half as many answers as the fullest one is skipped."""
     if not any(c.round for c in samples):
         return samples
-    own = [c for c in samples if "round" in c.columns] or samples  # files may add samples of a run without rounds
+    own = in_rounds(samples)
     counts = Counter(c.round for c in own if c.answer is not None) or Counter(c.round for c in own if not c.is_cut_off)
     number = max((r for r, count in counts.items() if 2 * count >= max(counts.values())), default=0)
     return [c for c in samples if c.round == number]
+
+
+def in_rounds(samples: Sequence[Candidate]) -> Sequence[Candidate]:
+    """Leave out samples that another file added from a run without rounds. Their rows have no `round`."""
+    return [c for c in samples if "round" in c.columns] or samples
 
 
 def without_guesses(samples: CandidateSet) -> CandidateSet:

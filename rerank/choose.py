@@ -136,7 +136,7 @@ def choose_answer(
         asked=asked,
     )
     if needs_solution and not clusters and fallback and fallback.generation.strip() and not fallback.is_cut_off:
-        which = "one solution, which nothing has checked" if fallback.score is None else "the best-scored solution"
+        which = "one of the solutions, unchecked" if fallback.score is None else "the best-scored solution"
         return replace(choice, winner=fallback, reason=None, explanation=f"There is no final answer. This is {which}.")
     return choice
 

@@ -8,6 +8,7 @@ from quorum.generator.calls.turns import FORMS, Form, Turn, output_block
 from quorum.models import Request, SamplingParams
 from quorum.models.names import members
 from quorum.models.prompts import TEMPLATE_OPTIONS
+from quorum.models.remote.errors import NO_RAW_PROMPT
 from quorum.problems.templates import PYTHON_HINT, PYTHON_TOOL
 
 STOP = "```output"  # where a model begins to imagine the output
@@ -62,7 +63,7 @@ class _Raw(Fenced):
     """The model reads the output within its own reply, which no chat API can do. So Quorum writes the whole prompt."""
 
     def instead(self, error: str) -> Fenced | None:
-        return Tools() if "raw prompt" in error else None
+        return Tools() if NO_RAW_PROMPT in error else None
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""One sample that runs Python, turn by turn: what to ask next, and what it comes to. Nothing here waits."""
+"""One sample that runs Python, turn by turn: it builds each request, and the final completion. It does no I/O."""
 
 import re
 from collections.abc import Sequence
@@ -13,7 +13,7 @@ from quorum.seeds import sample_seed
 MAX_CALLS = 100
 NO_CALLS_LEFT = "That was the last call. Answer without Python now."
 NO_OUTPUT = "The code printed nothing."
-_MARKUP = re.compile(r"<(?=[|｜]|/?(?:think|tool_))|``(?=`)")  # with which an output could end its block or turn
+_MARKUP = re.compile(r"<(?=[|｜]|/?(?:think|tool_))|``(?=`)")  # could end an output's block or turn
 
 
 class Transcript:

@@ -71,7 +71,7 @@ def output_block(output: str) -> str:
 
 
 def read_turn(completion: Completion, forms: Collection[Form] = FORMS, *, number: int = 0) -> Turn:
-    """The turn in a completion. A call in the reasoning counts only if no text follows; otherwise it was a draft.
+    """The turn in a completion. A call in the reasoning counts only if the model stopped there; else it is a draft.
 
     Args:
         forms: those that count as calls.
@@ -82,7 +82,7 @@ def read_turn(completion: Completion, forms: Collection[Form] = FORMS, *, number
         calls = tuple(_call(call.arguments, call.name) for call in completion.tool_calls)
         message = _message(completion, text) | {"tool_calls": _sent_back(completion, number)}
         return Turn(text, reasoning, message, calls, "tools")
-    in_reasoning = not text.strip()
+    in_reasoning = is_whole and not text.strip()
     found = _find(reasoning if in_reasoning else text, forms, is_whole=is_whole)
     if found is None:
         return Turn(text, reasoning, _message(completion, text))

@@ -20,7 +20,7 @@ from quorum.programs.interpreter import Interpreter, Interpreters
 class WithPython:
     """A generator whose samples each have an interpreter. Call `check_interpreter` first.
 
-    On a server, each sample goes its own way. A local model writes one turn of all samples at a time, and their code
+    On a server, samples advance independently. A local model writes one turn of all samples at a time, and their code
     runs meanwhile.
     """
 

@@ -16,7 +16,6 @@ from quorum.commands.model_options import add_generator_argument, add_sampling_a
 from quorum.commands.options import (
     add_bulk_arguments,
     add_limit_argument,
-    bulk_evaluator,
     chunk,
     chunk_output,
     opened_backend,
@@ -30,7 +29,7 @@ from quorum.terminal import Progress, inert
 if TYPE_CHECKING:
     from quorum.generator.batch import SamplingPlan
     from quorum.generator.tally import SampleTally
-    from quorum.models import Completion, Evaluator, Sampler
+    from quorum.models import Completion, Sampler
     from quorum.models.options import GeneratorOptions
     from quorum.problems import ProblemRow
     from quorum.reranking.stopping import VoteStop
@@ -70,12 +69,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="RULE",
         help="stop early on problems with a clear majority: lossless, anytime:0.05 or budget:0.05 (default: never)",
     )
-    parser.add_argument(
-        "--evaluator",
-        metavar="MODEL",
-        help="for --method refine: verdicts:MODEL writes critiques, and other evaluators only pick the best solutions "
-        "(default: the generator writes them)",
-    )
     add_bulk_arguments(parser)
 
 
@@ -84,7 +77,7 @@ def run(args: argparse.Namespace) -> int:
     from quorum.generator.methods import find_method
     from quorum.generator.sampling import sample_file
     from quorum.loading.generation import generation, generator_options
-    from quorum.loading.methods import check_method
+    from quorum.loading.methods import check_method, default_critic
     from quorum.loading.models import check_option, model_digest
     from quorum.problems import read_problems
     from quorum.problems.examples import examples_file
@@ -95,8 +88,6 @@ def run(args: argparse.Namespace) -> int:
     check_option("--device", args.device, args.generator)
     check_method(args.method, args.rounds, run_code=args.run_code)
     method, num_rounds = find_method(args.method, args.rounds)
-    if args.evaluator is not None and not method.needs_critiques:
-        raise InputError("only --method refine uses --evaluator while it samples. To score samples: quorum score")
     part = chunk(args)
     output = chunk_output(args.output, part)
     check_file(output)
@@ -125,7 +116,7 @@ def run(args: argparse.Namespace) -> int:
     }
     settings |= {name: value for name in ("chat", "precision") if (value := getattr(args, name)) is not None}
     sampler = _sampler(args)
-    plan = replace(plan, critic=_critic(args, sampler))
+    plan = replace(plan, critic=default_critic(args.method, sampler))
     total = chunk_size(len(problems), part, per_batch=plan.problems_per_batch) * plan.rows_per_problem
     progress = Progress(total, "samples", doing="sampling")
     with opened_backend(args, model=args.generator) as backend, progress:
@@ -222,17 +213,6 @@ def _with_python(sampler: "Sampler") -> "Sampler":
     from quorum.generator.methods.python import WithPython
 
     return WithPython(sampler)
-
-
-def _critic(args: argparse.Namespace, sampler: "Sampler") -> "Evaluator | None":
-    from quorum.loading.methods import default_critic
-    from quorum.loading.models import load_evaluator
-
-    if args.evaluator in (None, "none"):
-        return default_critic(args.method, sampler)
-    if uses_workers(args):
-        return bulk_evaluator(args, device=args.device)
-    return load_evaluator(args.evaluator, device=args.device, generator=sampler)
 
 
 def _names(text: str | None) -> tuple[str, ...] | None:

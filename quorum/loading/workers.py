@@ -10,10 +10,9 @@ from typing import Any, TypeVar, cast
 from quorum.errors import QuorumError
 from quorum.loading.models import EMBEDDED, asked_model, is_model, is_remote, load_evaluator, load_generator
 from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
-from quorum.models.capabilities import criticize
 from quorum.models.names import COMPARE, NUM_VERDICTS, VERDICTS
 from quorum.models.options import Precision
-from quorum.models.protocols import CheckingEvaluator, Critique
+from quorum.models.protocols import CheckingEvaluator
 from quorum.models.remote.sample_tasks import Draw, DrawsInTasks
 from quorum.models.vllm_names import vllm_name
 from quorum.runs.gpus import visible_gpus
@@ -74,9 +73,6 @@ class WorkerEvaluator:
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         return _evaluator(self).score(problem, solutions)
-
-    def critiques(self, solutions: Sequence[tuple[str, str]]) -> Iterator[tuple[int, Critique]]:
-        return criticize(_evaluator(self), solutions)
 
     @property
     def num_checks(self) -> int:

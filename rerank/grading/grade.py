@@ -294,7 +294,7 @@ def check_independent(graded: Graded) -> None:
     """Raise InputError for samples of later rounds. Estimates for subsets and calibrations do not hold for them."""
     if graded.has_rounds:
         raise InputError(
-            "this needs independent samples, but those of later rounds have read each other. Sample without --method. "
+            "this needs independent samples, but later rounds build on earlier ones. Sample without --method. "
             "`quorum report` compares the rounds with the plain vote."
         )
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from quorum.reranking.candidates import last_round
+from quorum.reranking.candidates import in_rounds, last_round
 from quorum.reranking.display.numbers import interval, p_value, percent, points
 from quorum.reranking.display.tables import Table
 from quorum.reranking.estimators.estimates import estimate
@@ -16,7 +16,7 @@ from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.strategies import VOTE
 from quorum.types import Candidate, FloatArray
 
-FIRST_ROUND_ONLY = "Later rounds are not independent samples, so all figures but those of the rounds leave them out."
+FIRST_ROUND_ONLY = "Only the table of rounds uses the later rounds, because their samples are not independent."
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,9 +85,7 @@ def round_gains(problems: Sequence[GradedProblem], *, seed: int = 0) -> tuple[Ro
 
 
 def _until(problem: GradedProblem, number: int) -> list[Candidate]:
-    """The samples of the run with rounds, up to one of them. Only its rows have the column `round`."""
-    own = [candidate for candidate in problem.candidates if "round" in candidate.columns]
-    return [candidate for candidate in own or problem.candidates if candidate.round <= number]
+    return [candidate for candidate in in_rounds(problem.candidates) if candidate.round <= number]
 
 
 def _tokens_until(problem: GradedProblem, number: int) -> float:
@@ -118,7 +116,7 @@ def rounds_sentence(gains: Sequence[RoundGain]) -> str:
     last = gains[-1]
     if last.verdict == "unknown":
         return (
-            f"**Whether the rounds were worth it is not known yet.** A plain vote of equal cost has {last.n} samples, "
+            f"**There are too few independent samples to judge the rounds.** A vote of equal cost needs {last.n}, "
             f"and there are {last.vote_n}. Draw the others with `quorum sample --n {last.n - last.vote_n} --seed 1`, "
             "without `--method`, and report on both files."
         )

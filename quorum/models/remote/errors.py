@@ -86,6 +86,7 @@ def body_of(text: str) -> Any:
         return None
 
 
+NO_RAW_PROMPT = "the server is not known to take a raw prompt."
 MOST_SHOWN = 300  # characters of a server's message
 NO_SUCH_ENDPOINT = (404, 405, 501)
 UNSUPPORTED = re.compile(

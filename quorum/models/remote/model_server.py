@@ -13,6 +13,7 @@ from quorum.models.protocols import ErrorReply, Request, SamplingParams
 from quorum.models.remote.connection import Connection, json_or_text
 from quorum.models.remote.dialects import TOP_LOGPROBS, Dialect, from_ollama, needs_openai_api, ollama_request
 from quorum.models.remote.errors import (
+    NO_RAW_PROMPT,
     NO_SUCH_ENDPOINT,
     RequestRejected,
     error_within,
@@ -133,7 +134,7 @@ class ModelServer:
             QuorumError: the server does not answer, or it rejects all requests.
         """
         if request.is_raw and not (self._kind and self._kind.takes_raw):
-            raise RequestRejected(f"{self.url}: the server may not take a raw prompt.")
+            raise RequestRejected(f"{self.url}: {NO_RAW_PROMPT}")
         limit = await self.token_limit(params)
         try:
             return await self._complete(request, params, seed=seed, limit=limit, stream=stream)
@@ -215,7 +216,7 @@ class ModelServer:
                     reply = await self._send(asked.path, body, stream)
                 except ErrorReply as error:
                     if request.is_raw and error.status in NO_SUCH_ENDPOINT:
-                        raise RequestRejected(f"{self.url}: the server takes no raw prompt.") from error
+                        raise RequestRejected(f"{self.url}: {NO_RAW_PROMPT}") from error
                     if self._sampling is dialect:  # else another request has met the same error
                         corrected = await self._corrected(dialect, error, extra=params.extra_body)
                         self._sampling = corrected if self._sampling is dialect else self._sampling

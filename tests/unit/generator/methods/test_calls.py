@@ -14,6 +14,8 @@ from quorum.models import Completion, SamplingParams
 from quorum.models.prompts import DEFAULT_PROMPT
 from quorum.models.protocols import ToolCall
 from quorum.models.remote.replies import read_reply
+from quorum.problems.templates import PYTHON_TOOL
+from quorum.programs.interpreter import CALL_S
 from quorum.programs.solutions import read_answer
 from quorum.samples import read_rows
 from tests.conditions import data_file
@@ -64,6 +66,7 @@ def test_a_call_is_found_in_the_text_and_in_the_reasoning(written):
         reply("A table:\n```\n6 7\n```\nSo it is 42."),
         reply("It is 42.", reasoning=f"I could write <tool_call>{JSON}</tool_call>"),
         reply(f"<tool_call>{JSON[:30]}", finish_reason="length"),
+        reply(reasoning=f"I could run\n```python\n{CODE}\n```\nbut first", finish_reason="length"),
         reply(tool_calls=(ToolCall("a", "python", '{"code": "1'),), finish_reason="length"),
     ],
 )
@@ -174,3 +177,7 @@ def test_a_block_that_has_run_is_not_run_again():
 def test_code_that_is_quoted_after_the_answer_is_not_read():
     code = "```python\nprint(comb(57, 2))\n```"
     assert extract_answer(f"{code}\n```output\n1596\n```\nThere are 1596 ways. This is the code:\n\n{code}") == "1596"
+
+
+def test_the_model_is_told_the_real_time_limit():
+    assert f"{CALL_S:g} seconds" in PYTHON_TOOL["function"]["description"]
