@@ -20,7 +20,6 @@ from quorum.reranking.display.numbers import counted
 from quorum.terminal import inert
 
 PROBLEMS_AT_A_TIME = 16  # on a server
-_NEWER = ("run_code", "method", "rounds")  # options that the unfinished runs of earlier versions do not record
 Answer = tuple[str, bool | None]  # the line of a problem, and whether its answer is correct
 
 if TYPE_CHECKING:
@@ -122,7 +121,6 @@ def _settings(options: dict[str, Any], *, as_json: bool) -> dict[str, Any]:
     from quorum.models.remote.api_keys import recorded_name
 
     settings = {name: value for name, value in options.items() if name != "device"} | {"json": as_json}
-    settings = {name: value for name, value in settings.items() if value or name not in _NEWER}
     if settings["prompt"] is not None:
         settings["prompt"] = SolutionPrompt.from_name(settings["prompt"]).text  # a file may have changed
     settings["generator_files"] = model_digest(settings["generator"], "generator")

@@ -67,16 +67,28 @@ def chat_texts(
 def turn_texts(
     tokenizer: Any, before: Sequence[dict[str, Any]], turn: dict[str, Any], tools: list[dict[str, Any]] | None
 ) -> tuple[str, str]:
-    """Like `chat_texts`, for a turn of a conversation with Python. Calls are text, since some templates drop others."""
-    *messages, reply = ({"role": message["role"], "content": _with_calls(message)} for message in (*before, turn))
-    if "tool_calls" in str(tokenizer.chat_template) and "tool_calls" in turn:
-        prompt = _rendered(tokenizer, list(before), is_prompt=True, tools=tools)
-        whole = _rendered(tokenizer, [*before, turn], is_prompt=False, tools=tools)
+    """Like `chat_texts`, for a turn of a conversation with Python. Reasoning stands in the text of each message."""
+    *messages, reply = (_as_template_reads(tokenizer, message) for message in (*before, turn))
+    prompt = _rendered(tokenizer, messages, is_prompt=True, tools=tools)
+    if "tool_calls" in reply:
+        whole = _rendered(tokenizer, [*messages, reply], is_prompt=False, tools=tools)
         if whole.startswith(prompt):
             return prompt, whole[len(prompt) :]
-    _, text = chat_texts(tokenizer, [("user", messages[0]["content"])], reply["content"])
-    has_calls = "tool_calls" in str(tokenizer.chat_template)
-    return _rendered(tokenizer, list(before) if has_calls else messages, is_prompt=True, tools=tools), text
+    return prompt, chat_texts(tokenizer, [("user", before[0]["content"])], _with_calls(turn))[1]
+
+
+def _as_template_reads(tokenizer: Any, message: dict[str, Any]) -> dict[str, Any]:
+    """Calls become text if the template would drop them. Reasoning moves to its own field if the template has one."""
+    if "tool_calls" not in message:
+        return message
+    if "tool_calls" not in str(tokenizer.chat_template):
+        return {"role": message["role"], "content": _with_calls(message)}
+    reasoning, text = split_thinking(message["content"])
+    if not reasoning or text.strip():  # gpt-oss's template refuses a call with both
+        return message
+    apart = {**message, "content": "", **dict.fromkeys(REASONING_KEYS, reasoning.strip())}
+    shown = _rendered(tokenizer, [{"role": "user", "content": "?"}, apart], is_prompt=False)
+    return apart if reasoning.strip() in shown else message
 
 
 def _with_calls(message: dict[str, Any]) -> str:

@@ -1,7 +1,7 @@
 """Processes that run any Python code under bubblewrap.
 
-A process sees the standard library, an interpreter also PACKAGES, and an empty folder that it can write to. It has no
-network, sees no other files or processes, and cannot start processes. Limits on time and memory are set inside; see
+A process sees the standard library and an empty folder that it can write to; an interpreter also sees PACKAGES. It has
+no network, sees no other files or processes, and cannot start processes. Limits on time and memory are set inside; see
 `inside/limits.py`.
 """
 

@@ -143,7 +143,7 @@ _NO_ANSWER = re.compile(
 )
 
 
-_NUMBERS = re.compile(r"\[(?:\d{1,9}(?:, ?)?)+\]")
+_NUMBERS = re.compile(r"\[\d{1,9}(?:, ?\d{1,9})*\]")
 ROUND_NUMBERS = ("round", "num_prompt_tokens", "num_critique_tokens")
 
 
@@ -272,7 +272,7 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
             for name, value in extra.items()
             if (not isinstance(value, str) or name in ROUND_NUMBERS) and (number := row.number(name)) is not None
         },
-        round=int(row.number("round") or 0) if parents else 0,
+        round=max(int(row.number("round") or 0), 0) if parents else 0,
         parents=parents,
     )
 

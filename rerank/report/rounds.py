@@ -52,7 +52,7 @@ def first_round(problem: GradedProblem) -> GradedProblem:
 
 def round_gains(problems: Sequence[GradedProblem], *, seed: int = 0) -> tuple[RoundGain, ...]:
     """Compare each later round with the plain vote. Samples from a run without rounds count only for the vote."""
-    numbers = range(1, max(c.round for problem in problems for c in problem.candidates) + 1)
+    numbers = sorted({c.round for problem in problems for c in problem.candidates} - {0})
     plain = [first_round(problem) for problem in problems]
     available, per_sample = min(len(p.candidates) for p in plain), float(np.mean([_sample_tokens(p) for p in plain]))
     tokens = [float(np.mean([_tokens_until(problem, number) for problem in problems])) for number in numbers]

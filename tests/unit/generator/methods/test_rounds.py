@@ -3,6 +3,7 @@
 import json
 import random
 import re
+from pathlib import Path
 
 import pytest
 
@@ -213,6 +214,10 @@ def test_the_report_compares_rounds_with_a_vote_of_equal_cost(server, tmp_path, 
     assert "The rounds beat a plain vote of equal cost" in (tmp_path / "report" / "report.html").read_text()
     assert main(["export", rounds, "--to", "canonical", "-o", str(tmp_path / "rounds.csv")]) == 0
     assert quorum.report(tmp_path / "rounds.csv").rounds == (gain,)
+    (tmp_path / "far.jsonl").write_text(Path(rounds).read_text().replace('"round":1', f'"round":{10**12}'))
+    assert [(far.round, far.accuracy) for far in quorum.report(tmp_path / "far.jsonl").rounds] == [
+        (10**12, gain.accuracy)
+    ]
     for command in (["plan", rounds], ["compare", rounds, plain], ["train", "reranker", rounds]):
         assert main([*command, "-o", str(tmp_path / "refused.json")] if command[0] == "train" else command) == 2
         assert "needs independent samples" in capsys.readouterr().err
