@@ -16,6 +16,7 @@ from playwright.sync_api import Browser, Dialog, Page, expect
 from quorum.cli import main
 from tests import chat_server
 from tests.browser import SLOWEST_MS, launched, needs_browser
+from tests.conditions import needs_bubblewrap
 from tests.hostile_texts import HOSTILE
 from tests.page_server import going_on, serving
 from tests.processes import HANGS_S, wait_until
@@ -621,3 +622,29 @@ def test_an_answer_with_little_support_looks_doubtful(visiting: Open, written: W
     visit.ask(QUESTION, n=5)
     visit.done()
     expect(visit.page.locator(".card.doubtful .kicker")).to_have_text("Uncertain answer")
+
+
+@needs_bubblewrap
+def test_the_page_shows_the_last_round_and_calls_as_text(visiting: Open) -> None:
+    def reply(body: dict[str, Any]) -> dict[str, Any]:
+        question, *turns = body["messages"]
+        if "tools" in body and not turns:
+            return {"content": "```python\nprint('<b>' + 'bold')\n```"}
+        return {"content": f"\\boxed{{{13 if '<attempt>' in question['content'] else body['seed'] % 1000}}}"}
+
+    options = ("--run-code", "--method", "aggregate", "--rounds", "2", "--n", "4")
+    with (
+        chat_server.ChatServer(reply).running() as model,
+        chat_server.serving("--generator", model.url, *options) as url,
+    ):
+        visit = visiting(url.removesuffix("/v1"))
+        visit.ask(QUESTION)
+        visit.done()
+        expect(visit.page.locator(".card .value")).to_have_text("13")
+        expect(visit.page.locator(".card .worked")).to_contain_text("<b>bold")
+        expect(visit.page.locator("#status")).to_have_text("Done: 4 samples, 1 answer")
+        visit.ask("Prove that 25 - 12 is odd.")
+        expect(visit.page.locator(".card .kicker")).to_have_text("Solution")
+        expect(visit.page.locator(".card .value")).to_have_count(0)
+        expect(visit.page.locator("#clusters > *")).to_have_count(1)
+        visit.page.close()
