@@ -1,0 +1,95 @@
+"""Every command of the README runs, in order, in one empty folder.
+
+| command | what differs |
+| --- | --- |
+| `git clone`, `pip install` | they get this checkout's last commit; pip installs only that, into a folder |
+| `make` | it only says what it would do, since this test runs within `make test`'s installation |
+| the model `local` | the embedded models stand in, so the share of the votes may differ |
+| `train` | a small pretrained model takes a few steps, as in `test_paper_recipes.py` |
+"""
+
+import contextlib
+import itertools
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from lab.gpu_check.short_runs import train_command
+from lab.gpu_check.sizes import for_cpu
+from tests.chat_server import serving
+from tests.conditions import needs_bubblewrap
+from tests.end_to_end.test_examples import ROOT, SERVER, blocks, run_program, run_python
+from tests.end_to_end.test_paper_recipes import BASE
+from tests.end_to_end.test_paper_recipes import pytestmark as needs_models
+from tests.public_sets import write_public_sets
+
+pytestmark = [needs_models, needs_bubblewrap, pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs git")]
+
+
+def run(*words):
+    done = subprocess.run(words, capture_output=True, text=True)
+    assert done.returncode == 0, f"{shlex.join(words)}\n{done.stderr}"
+    return done.stdout
+
+
+class Reader:
+    """Types the commands that need a model, a server or an installation."""
+
+    def __init__(self, servers, monkeypatch):
+        self.servers, self.monkeypatch, self.url, self.reply = servers, monkeypatch, None, None
+
+    def type(self, command):
+        repository = f"file://localhost{ROOT.as_posix()}"  # older versions of pip need a host
+        command = command.replace("$URL", repository).replace("--generator local", "--generator embedded")
+        match shlex.split(command.replace(SERVER, str(self.url)), comments=True):
+            case ["cd", folder]:
+                self.monkeypatch.chdir(folder)
+            case ["make", "serve"]:
+                self.type(run("make", "-sn", "serve").splitlines()[-1].removeprefix(".venv/bin/"))
+            case ["make", target]:
+                assert run("make", "-n", target)
+            case ["pip", *arguments]:
+                run(sys.executable, "-m", "pip", *arguments, "--no-deps", "--no-build-isolation", "--target", "../pip")
+                assert Path("../pip/quorum/reranking/strategies.py").is_file()
+            case ["quorum", "serve", *arguments]:
+                self.url = self.servers.enter_context(serving(*arguments, "--port", "0", "--n", "8"))
+            case ["quorum", "train", "sequential", *arguments]:
+                short = train_command(
+                    "math-sequential", "24gb", for_cpu("math-sequential", str(BASE), has_adapters=True)
+                )
+                changes = [word for pair in itertools.pairwise(short) if pair[0] == "--set" for word in pair]
+                run("quorum", "train", "sequential", *arguments, *changes)
+            case words:
+                self.reply = run(*words)
+
+
+def test_the_readme_runs_from_top_to_bottom(tmp_path, tmp_path_factory, monkeypatch):
+    hub = tmp_path_factory.mktemp("hub")
+    write_public_sets(hub)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(hub / "cache"))
+    monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}")
+    monkeypatch.setenv("HF_DATASETS_CACHE", str(hub / "datasets"))
+    (downloads := hub / "cache" / "quorum" / "problems").mkdir(parents=True)
+    with contextlib.chdir(hub):
+        for name, split in (("math", "train"), ("math500", "test")):
+            run("quorum", "data", name, "--split", split, "-o", str(downloads / f"{name}-{split}.jsonl"))
+    monkeypatch.chdir(tmp_path)
+    with contextlib.ExitStack() as servers:
+        reader = Reader(servers, monkeypatch)
+        for language, source, output in blocks("README.md", "sh", "bash", "python", "jsonc"):
+            if language == "jsonc":
+                assert json.loads(source).items() <= (json.loads(reader.reply) | {"confidence": 1.0}).items()
+            elif language == "python":
+                run_python(source, {})
+            elif language == "bash":
+                run_program(language, source, output)
+            else:
+                for command in re.split(r"\n| && ", source.strip()):
+                    reader.type(command)
+    assert Path("runs/math/comparison.md").is_file()
