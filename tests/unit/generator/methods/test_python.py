@@ -2,10 +2,8 @@
 
 import json
 import re
-import time
 import urllib.request
 
-import psutil
 import pytest
 
 import quorum
@@ -19,6 +17,7 @@ from quorum.programs.sandbox import check_available
 from quorum.samples import read_rows
 from tests.chat_server import ChatServer, serving
 from tests.conditions import needs_bubblewrap
+from tests.processes import children, wait_until
 
 pytestmark = needs_bubblewrap
 QUESTION = "What is 6 * 7?"
@@ -43,14 +42,7 @@ def server():
 
 
 def num_interpreters():
-    return sum(child.name() == "bwrap" for child in psutil.Process().children())
-
-
-def wait_until(condition):
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
+    return sum(child["name"] == "bwrap" for child in children("name"))
 
 
 def test_reasoning_and_ids_go_back_unchanged(server):
@@ -62,7 +54,7 @@ def test_reasoning_and_ids_go_back_unchanged(server):
         {"role": "assistant", "content": "", "reasoning_content": "Let me see.", "tool_calls": [call("x * 7", "b2")]},
         {"role": "tool", "tool_call_id": "b2", "content": "42"},
     ]
-    wait_until(lambda: not num_interpreters())
+    wait_until(lambda: not num_interpreters(), limit_s=60)
 
 
 def test_each_call_of_a_turn_gets_its_output_or_its_error(server):
@@ -110,7 +102,7 @@ def test_a_race_does_not_wait_for_a_slow_sample_and_ends_its_interpreter(server)
     assert solved.answer == "42"
     assert solved.usage.num_cancelled >= 1
     assert solved.usage.cancelled_tokens >= 5
-    wait_until(lambda: not num_interpreters() and not server.num_hanging)
+    wait_until(lambda: not num_interpreters() and not server.num_hanging, limit_s=60)
 
 
 def test_text_arrives_with_calls_and_outputs(server):

@@ -8,6 +8,7 @@ import pytest
 
 from quorum.programs.interpreter import MAX_OUTPUT, Interpreter, Interpreters
 from tests.conditions import needs_bubblewrap
+from tests.processes import children
 
 pytestmark = needs_bubblewrap
 
@@ -115,9 +116,8 @@ def test_idle_interpreters_are_stopped_and_share_a_limit_on_memory():
         await large.run("x = b'1' * (90 << 20)")
         await last.run("x = b'1' * (60 << 20)")
         await asyncio.sleep(0.2)
-        children = psutil.Process().children(recursive=True)  # may include zombies that other tests left
-        pythons = [child for child in children if "notebook" in str(child.as_dict(["cmdline"]))]
-        num_stopped = sum(child.status() == psutil.STATUS_STOPPED for child in pythons)
+        pythons = [child for child in children("cmdline", "status", recursive=True) if "notebook" in str(child)]
+        num_stopped = sum(child["status"] == psutil.STATUS_STOPPED for child in pythons)
         found = [await one.run("'x' in globals()") for one in (small, large, last)]
         for one in (small, large, last):
             one.close()
