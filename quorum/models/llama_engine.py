@@ -1,38 +1,56 @@
 """`--generator local`: a small open model on llama.cpp, behind the client for servers. Needs the `local` extra."""
 
+import json
+import sys
 import threading
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
 import xllamacpp
 
 from quorum.errors import QuorumError
+from quorum.models.llama_cpp.client import CHARACTERS_PER_TOKEN, LlamaClient
 from quorum.models.llama_cpp.model_file import NAME, model_file
 from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
 from quorum.models.memory import GIB, available_bytes
 from quorum.models.openai_engine import OpenAIEngine
 from quorum.models.protocols import Completion, Request, SamplingParams
+from quorum.models.remote.dialects import Dialect
+from quorum.models.remote.draw import ServerDraw
+from quorum.models.remote.event_loop import run
+from quorum.models.remote.model_server import ModelServer
+from quorum.models.remote.replies import Reply
+from quorum.models.remote.sample_tasks import Draw
 from quorum.terminal import said_if_slow
 
 CONTEXTS = (32_768, 16_384, 8_192)  # tokens of all running samples; the first that fits into memory
 BYTES_PER_TOKEN = 36 * 2 * 512 * 2  # the keys and values of SmolLM3-3B's layers, in fp16
 BUFFER_BYTES = GIB // 2
+TEMPLATE_TOKENS = 300  # the chat template adds at most so many
 _starting = threading.Lock()
 
 
 class LlamaEngine(OpenAIEngine):
     """Samples from the local model. All engines of a process share one copy of it.
 
+    Attributes:
+        keeps_cache: leave each finished sample in its slot, for `reply_logprobs`. Samples then cannot share a request,
+            because llama.cpp clears the slots of a request's further choices.
+
     Raises:
         QuorumError: the network, the disk space or the memory for it is missing.
     """
 
     reasons = False  # unless a request asks for it
+    calls_tools = False  # llama.cpp cannot parse the calls of this chat template
 
     def __init__(self, *, chat: bool | None = None) -> None:
         server = running_server()
         super().__init__(server.url, api_key=server.api_key, chat=chat is not False, concurrency=NUM_SLOTS)
+        self._client, self._is_chat = LlamaClient(server), chat is not False
+        self.keeps_cache = False
 
     @property
     def name(self) -> str:
@@ -40,11 +58,37 @@ class LlamaEngine(OpenAIEngine):
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         running_server()
+        if self.keeps_cache and self._is_chat and len(requests) == 1:
+            (request,) = requests
+            chat = {**params.extra_body, "messages": request.api_messages or request.chat_messages}
+            num_at_once = min(len(request.seeds), request.slots.size if request.slots else NUM_SLOTS)
+            run(self._client.prefill(chat, num_at_once))
         return super().sample(requests, params)
 
     def is_up(self) -> bool:
         running_server()
         return super().is_up()
+
+    def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
+        if self.keeps_cache:
+            params = replace(params, extra_body={**params.extra_body, "n": 1})
+        return _BudgetedDraw(self._shared, request, sample, params)
+
+    def reply_logprobs(self, message: str, reply: str, labels: Sequence[str]) -> tuple[tuple[float, ...] | None, int]:
+        """See `ReplyScorer`."""
+        running_server()
+        return run(self._client.reply_logprobs(message, reply, labels))
+
+
+class _BudgetedDraw(ServerDraw):
+    """A sample that starts once the cache has room for its whole length."""
+
+    async def _send(self, server: ModelServer) -> tuple[Reply, Dialect]:
+        request = self._request
+        prompt = request.prompt if request.is_raw else json.dumps(request.api_messages or request.chat_messages)
+        max_tokens = await server.token_limit(self._params) or sys.maxsize
+        async with _server().budget.reserved(TEMPLATE_TOKENS + len(prompt) // CHARACTERS_PER_TOKEN + max_tokens):
+            return await super()._send(server)
 
 
 def prepare() -> Path:

@@ -232,6 +232,20 @@ class LabelScorer(Protocol):
         ...
 
 
+class ReplyScorer(Protocol):
+    """Scores how a chat model would continue a reply of its own."""
+
+    @property
+    def name(self) -> str: ...
+
+    def reply_logprobs(self, message: str, reply: str, labels: Sequence[str]) -> tuple[tuple[float, ...] | None, int]:
+        """The log-probabilities of labels of one token each, up to a constant, and the tokens that were not cached.
+
+        A text that is too long gets None.
+        """
+        ...
+
+
 class CheckingEvaluator(Protocol):
     """An evaluator whose score is the mean of several checks, which can be asked for one by one."""
 

@@ -1,6 +1,7 @@
 """A pool of processes that replaces workers that die."""
 
 import contextlib
+import math
 import os
 import re
 import time
@@ -11,6 +12,7 @@ from itertools import islice
 from multiprocessing import connection
 from multiprocessing.connection import Connection
 from multiprocessing.process import BaseProcess
+from pathlib import Path
 from types import TracebackType
 from typing import Any, Generic, Self, TypeVar
 
@@ -26,12 +28,21 @@ MOST_DEATHS = 3  # workers that one item may kill before the pool gives up on it
 # What torchrun sets. A worker is no rank, and vLLM would wait for torchrun's store if it saw these.
 _RANK = re.compile(r"(LOCAL_|GROUP_|ROLE_)?(RANK|WORLD_SIZE)$|MASTER_(ADDR|PORT)$|TORCHELASTIC_")
 
+CGROUP = Path("/sys/fs/cgroup")
+_QUOTA_FILES = (("cpu.max",), ("cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us"))  # of cgroups 2 and 1
+
 _Numbered = tuple[int, Item]
 
 
 def num_workers() -> int:
-    """The CPU cores that this process may use."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    """The CPU cores that this process may use, also under a container's quota."""
+    num_cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    for names in _QUOTA_FILES:
+        with contextlib.suppress(OSError, ValueError):  # there is no such cgroup, or its quota is "max"
+            quota, period = (int(word) for name in names for word in (CGROUP / name).read_bytes().split())
+            if quota > 0:
+                return min(num_cores, math.ceil(quota / period))
+    return num_cores
 
 
 @dataclass(slots=True)

@@ -6,6 +6,7 @@ So it ends with its parent, however the parent ends. Run as a module, this file 
 import json
 import os
 import secrets
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -14,6 +15,8 @@ from pathlib import Path
 from typing import Any
 
 from quorum.errors import QuorumError
+from quorum.models.llama_cpp.cache_budget import CacheBudget
+from quorum.runs.pool import num_workers
 
 NUM_SLOTS = 8  # samples at a time
 
@@ -23,11 +26,18 @@ class LlamaServer:
 
     Args:
         context: tokens of all running samples together.
+
+    Attributes:
+        folder: through which the cache of a slot is copied to others.
     """
 
     def __init__(self, model: Path, *, context: int) -> None:
         self.api_key, self.url = secrets.token_urlsafe(24), ""
+        self.budget = CacheBudget(context)
         self._settings: dict[str, Any] = {"model": str(model), "context": context, "key": self.api_key, "port": 0}
+        self.folder = Path(tempfile.mkdtemp(prefix="quorum-slots-"))
+        self._settings |= {"folder": str(self.folder), "num_cores": num_workers()}
+        weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
         self._process: subprocess.Popen[bytes] | None = None
 
     @property
@@ -47,6 +57,7 @@ class LlamaServer:
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=log,
+                env={"OMP_WAIT_POLICY": "PASSIVE", **os.environ},  # threads that spin are very slow on busy cores
                 start_new_session=True,
             )
             weakref.finalize(self, _end, process)
@@ -84,12 +95,14 @@ def _serve(settings: dict[str, Any]) -> None:
         xllamacpp.llama_load_mode.LLAMA_LOAD_MODE_NONE
     )  # a mapped file would stay beside repacked weights
     params.ui, params.verbosity = False, 1
-    allowed = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else sys.maxsize
+    params.slot_save_path, params.endpoint_slots = settings["folder"] + os.sep, True
+    allowed = settings["num_cores"]
     if allowed < (psutil.cpu_count(logical=False) or 1):  # llama.cpp would start a thread for each core of the machine
         params.cpuparams.n_threads = params.cpuparams_batch.n_threads = allowed
     server = xllamacpp.Server(params)
     print(server.listening_address, file=reply, flush=True)
     sys.stdin.read()
+    shutil.rmtree(settings["folder"], ignore_errors=True)
     os._exit(0)
 
 
