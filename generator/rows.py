@@ -44,7 +44,13 @@ def _answer(problem: ProblemRow, completion: Completion, solutions: Solutions | 
         return {"language": "python"}
     expected, ended = problem.expected_answer, completion.finish_reason
     answer = read_solution(
-        completion.text, solutions, expected=expected, finish_reason=ended, reasoning=completion.reasoning
+        completion.text,
+        solutions,
+        problem=problem.problem,
+        expected=expected,
+        finish_reason=ended,
+        reasoning=completion.reasoning,
+        as_written=True,
     ).answer
     correct = None if expected is None else is_correct(answer, problem=problem.problem, expected=expected)
     runs = solutions == "programs" or (solutions is None and is_program(completion.text))

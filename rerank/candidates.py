@@ -151,7 +151,9 @@ def tie_order(seed: int, problem: str, *, fallback: str = "") -> Order:
     return random_order(seed, problem.strip() or fallback)
 
 
-def read_candidates(problem: str | None, rows: Iterable[Mapping[str, Any]]) -> CandidateSet:
+def read_candidates(
+    problem: str | None, rows: Iterable[Mapping[str, Any]], *, policy: Policy = Policy(), last_number: bool = True
+) -> CandidateSet:
     """The candidates in the rows that a caller brings, numbered by their position.
 
     Args:
@@ -170,10 +172,12 @@ def read_candidates(problem: str | None, rows: Iterable[Mapping[str, Any]]) -> C
         row = Row.model_construct(**{**known, "id": "given", "sample": position})
         if (score := row.reward_model_score) is not None and not math.isnan(score) and not 0 <= score <= 1:
             raise InputError(f"scores must be in [0, 1]; sample {position} has {score}")
-        reading = readings[position] = _read(row, question, is_extracted="predicted_answer" in fields)
+        reading = readings[position] = (
+            given_reading(row) if "predicted_answer" in fields else _read(row, question, policy, last_number)
+        )
         samples.append(as_candidate(row, reading.answer, row.generation))
-        cluster([reading.answer])  # cached; a server can cancel its job between two slow answers
-    return candidate_set(question, samples, readings=readings)
+        cluster([reading.answer], policy=policy)  # cached; a server can cancel its job between two slow answers
+    return candidate_set(question, samples, readings=readings, policy=policy)
 
 
 def given_reading(row: Row) -> Reading:
@@ -182,8 +186,13 @@ def given_reading(row: Row) -> Reading:
     return Reading(answer, is_marked=answer is not None, is_cut_off=row.finish_reason == "length")
 
 
-def _read(row: Row, question: str, *, is_extracted: bool) -> Reading:
-    if is_extracted:
-        return given_reading(row)
+def _read(row: Row, question: str, policy: Policy, last_number: bool) -> Reading:
     reasoning = getattr(row, "reasoning", None)
-    return read_solution(row.generation, problem=question or None, finish_reason=row.finish_reason, reasoning=reasoning)
+    return read_solution(
+        row.generation,
+        problem=question or None,
+        finish_reason=row.finish_reason,
+        reasoning=reasoning,
+        last_number=last_number,
+        policy=policy,
+    )

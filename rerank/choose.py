@@ -152,6 +152,9 @@ def _scored_and_ranked(
     scorer = scorer or CachedScorer(None, samples.problem)
     asked = scorer.score_by_rule(selector.scoring, selector.strategy, samples, k=selector.k)
     samples = samples.with_scores({c.sample: asked.scores.get(c.sample) for c in samples.candidates})
+    if scorer.error is not None or (asked.num_calls and not any(map(is_scored, samples.candidates))):
+        samples = samples.with_scores(dict.fromkeys(asked.scores))
+        return samples, {}, selector.rank(samples), asked  # ranks nothing, instead of ranking by the prior
     return samples, dict(asked.scores), selector.rank_estimated(samples, asked), asked
 
 
@@ -181,7 +184,8 @@ def choose_given(samples: CandidateSet, options: SelectorOptions, evaluator: "Ev
 def _possible_replies(samples: CandidateSet) -> Sequence[Candidate]:
     """The whole texts, or else those that were cut off. If some have an answer, only `first` passed them over."""
     texts = [] if samples.clusters else [c for c in samples.candidates if c.generation.strip()]
-    return [c for c in texts if not c.is_cut_off] or texts or samples.candidates[:1]
+    whole = [c for c in texts if not c.is_cut_off]  # a literal one among them is broken, or has lost its vote
+    return [c for c in whole if not c.is_literal] or whole or texts or samples.candidates[:1]
 
 
 def _winner(ranking: Ranking, clusters: Sequence[Cluster]) -> Candidate | None:

@@ -2,12 +2,14 @@
 
 import math
 from collections.abc import Iterator, Sequence
+from concurrent.futures import CancelledError
 from contextlib import contextmanager
 from operator import attrgetter
 from time import perf_counter
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
-from quorum.errors import InputError, QuorumError
+from quorum.errors import QuorumError
+from quorum.models.caller import cancelled
 from quorum.models.capabilities import check_solutions, criticize, num_checks, scores_alone
 from quorum.models.protocols import Critique
 from quorum.reranking.candidates import CandidateSet
@@ -107,13 +109,13 @@ class CachedScorer:
 
     @contextmanager
     def _attempt(self, num_calls: int) -> Iterator[None]:
-        """Count calls, measure the time, and note why the evaluator fails. Bad input still raises."""
+        """Count calls, measure the time, and note why the evaluator fails."""
         self.num_calls += num_calls
         start_s = perf_counter()
         try:
             yield
-        except InputError:
-            raise
+        except CancelledError:
+            self.error = cancelled("the scores")
         except QuorumError as error:
             self.error = error
         finally:

@@ -5,7 +5,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from quorum.generator.methods import find_method
+from quorum.models.options import GeneratorOptions
 from quorum.server.settings import ServeSettings
+from quorum.solving.options import DEFAULTS, SolverOptions
 
 WHOLE_TOKENS = 32_768  # for one sample of a reasoning model; Qwen3's card recommends this length
 TIMEOUT_S = 60.0
@@ -28,6 +30,13 @@ class Size:
     max_tokens: int
     note: str | None = None
     is_limited: bool = True
+
+
+def request_defaults(settings: ServeSettings) -> dict[str, Any]:
+    """The `SolverOptions` that the operator has changed, as JSON values, without those that the models load with."""
+    options = SolverOptions.from_dict(settings.solver_options()).as_dict()
+    of_models = ("device", *GeneratorOptions.model_fields)
+    return {name: value for name, value in options.items() if value != DEFAULTS[name] and name not in of_models}
 
 
 def sample_size(settings: ServeSettings, model: Mapping[str, Any], *, n: int | None, max_tokens: int | None) -> Size:

@@ -17,6 +17,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import Scope
 
+from quorum.solving.options import OPTIONS
+
 INTERNAL_ERROR = "Internal server error. The server's log has the details under this request ID."
 OPENAI_PATHS = ("/v1/chat/", "/v1/responses", "/v1/models/", "/v1/completions", "/v1/embeddings")  # how they start
 MAX_ERRORS = 8
@@ -105,6 +107,11 @@ def _field_error(error: Any, models: Mapping[str, Any]) -> dict[str, str]:
     if error["type"] != "extra_forbidden":
         return {"pointer": _pointer(location), "detail": error["msg"].removeprefix("Value error, ")[:200]}
     name, location = str(location[-1]), location[:-1]  # the name comes from the request, so it is not repeated
+    if name in OPTIONS and not location:
+        return {
+            "pointer": "",
+            "detail": f"This route does not take `{name}`. Set it in the server's settings.",
+        }
     known = list(model.model_fields) if model and not location else []
     near = difflib.get_close_matches(name, known, n=1) if len(name) <= 40 else []
     return {"pointer": _pointer(location), "detail": "Unknown field." + (f" Did you mean `{near[0]}`?" if near else "")}

@@ -7,6 +7,7 @@ import time
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any
 
 from starlette.exceptions import HTTPException
@@ -19,7 +20,7 @@ from quorum.server.clients.admission import Admission
 from quorum.server.clients.api_keys import ApiKeys
 from quorum.server.clients.connection import unless_disconnected
 from quorum.server.clients.request_context import RequestContext, context_of
-from quorum.server.defaults import sample_size, score_timeout_s, token_limit
+from quorum.server.defaults import request_defaults, sample_size, score_timeout_s, token_limit
 from quorum.server.engine.process import EngineProcess, Events, ShuttingDown, next_event
 from quorum.server.errors import retry_later
 from quorum.server.health import ModelServerHealth
@@ -28,6 +29,7 @@ from quorum.server.metrics import ServerMetrics
 from quorum.server.settings import ServeSettings
 
 READY_WAIT_S = 5.0  # how long a request waits for a process that is starting
+MAX_TOOL_TURNS = 10_000
 TEXT_TIMEOUT_S = 20.0
 SLOW_TEXT_PER_S = 200_000  # characters; long solutions get this much more time
 
@@ -42,6 +44,7 @@ class Service:
             which would block the event loop.
         admission: limits the requests at `engine`.
         text_admission: limits the requests at `text_engine`.
+        tool_turns: see `quorum.server.routes.chat.tool_turns`.
         history: stores solves; None if it is off.
         turn: held by a request whose body is checked. The event loop then serves all connections before the next one,
             so that health checks don't wait for a burst of requests.
@@ -57,11 +60,16 @@ class Service:
     admission: Admission
     text_admission: Admission
     cache: Cache
+    tool_turns: Cache = field(default_factory=lambda: Cache(max_entries=MAX_TOOL_TURNS))
     history: SolveHistory | None = None
     turn: asyncio.Lock = field(default_factory=asyncio.Lock)
     model_server: ModelServerHealth = field(default_factory=ModelServerHealth)
     num_large_bodies: int = 0
     is_draining: bool = False
+
+    @cached_property
+    def defaults(self) -> dict[str, Any]:
+        return request_defaults(self.settings)
 
     @property
     def default_n(self) -> int:
@@ -90,7 +98,7 @@ class Service:
         limit = token_limit(self.settings, self.engine.sampling)
         if num_tokens > limit:
             raise HTTPException(422, f"n x max_tokens must be at most {limit}; got {num_tokens}.")
-        num_rounds = find_method(fields.get("method"), fields.get("rounds"))[1]
+        num_rounds = find_method(fields.get("method"), fields.get("rounds"))[1] if task == "solve" else 1
         with context.caller.spending(num_rounds * num_tokens):
             async with _job(self.admission, self.engine, task, fields, deadline, has_limit=has_limit) as events:
                 if self.engine.is_ending:  # it has waited in the queue until now
@@ -126,13 +134,6 @@ class Service:
         deadline = time.monotonic() + TEXT_TIMEOUT_S + sum(map(len, texts)) / SLOW_TEXT_PER_S
         job = _job(self.text_admission, self.text_engine, task, fields, deadline)
         return await unless_disconnected(request.receive, _result(job, deadline))
-
-    async def choose_in_time(self, fields: dict[str, Any]) -> dict[str, Any]:
-        """Choose among the samples of a request that has no time left for a model."""
-        deadline = time.monotonic() + TEXT_TIMEOUT_S
-        engine = self.engine if self.engine.selector.get("is_own") else self.text_engine
-        fields = {**fields, "is_shutdown": self.engine.is_ending}
-        return await _result(_job(self.text_admission, engine, "solve_in_time", fields, deadline), deadline)
 
 
 @asynccontextmanager

@@ -2,11 +2,13 @@
 
 import os
 from collections.abc import Mapping, Sequence
+from operator import attrgetter
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 from pydantic import Field
 
+from quorum.answers.policy import Policy
 from quorum.config import Section, load_recipe
 from quorum.errors import InputError
 from quorum.generator.methods import find_method
@@ -15,10 +17,10 @@ from quorum.reranking.scoring_rules import ScoringName
 from quorum.reranking.selector import selector_name
 from quorum.reranking.stopping import LIVE_RULES, parse_rule
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
+from quorum.solving.options import NONE, OPTIONS
 
 PREFIX = "QUORUM_SERVE_"
 MAX_TIMEOUT_S = 86_400
-NO_STOP = "none"
 LOOPBACK = ("127.0.0.1", "::1", "localhost")
 
 
@@ -65,6 +67,10 @@ class ServeSettings(Section):
     run_code: bool = Field(False, description="Give each sample a Python interpreter in a sandbox.")
     method: str | None = Field(None, description="`aggregate` or `refine`; null: independent samples.")
     rounds: int | None = Field(None, ge=1, description="Most rounds of `method`, including the first; null: 3.")
+    policy: Policy = Field(
+        Policy(), description="Which answers are equal, such as `{percent: fraction}`; see `quorum report`."
+    )
+    last_number: bool = Field(True, description="Take the last number of a solution that marks no answer.")
     keys: tuple[KeySettings, ...] = Field((), description="API keys. Without any, only this machine has access.")
     open_to_all: bool = Field(False, description="Allow access from other machines without API keys.")
     hosts: tuple[str, ...] = Field(
@@ -111,6 +117,19 @@ class ServeSettings(Section):
     log_questions: bool = Field(False, description="Include questions in the log, which has one JSON object per line.")
     history: HistorySettings = HistorySettings()
 
+    def solver_options(self) -> dict[str, Any]:
+        """The models and the `SolverOptions`, by name."""
+        return {name: attrgetter(setting)(self) for name, setting in SETTINGS.items()}
+
+
+def _setting(option: str) -> str:
+    if option in GeneratorOptions.model_fields:
+        return f"sampling.{option}"
+    return option if option in ServeSettings.model_fields else f"default_{option}"
+
+
+SETTINGS = {option: _setting(option) for option in ("generator", "evaluator", *OPTIONS)}
+
 
 def load_settings(path: Path | None, environment: Mapping[str, str], overrides: Sequence[str] = ()) -> ServeSettings:
     """Load the settings.
@@ -138,7 +157,7 @@ def load_settings(path: Path | None, environment: Mapping[str, str], overrides: 
         raise InputError(
             "sampling.temperature is 0, so all samples are the same. Set default_n to 1, or raise the temperature."
         )
-    if find_method(settings.method, settings.rounds)[1] > 1 and settings.default_stop not in (None, NO_STOP):
+    if find_method(settings.method, settings.rounds)[1] > 1 and settings.default_stop not in (None, NONE):
         raise InputError("default_stop needs independent samples. Remove it, or `method`.")
     if len({key.name for key in settings.keys}) < len(settings.keys):
         raise InputError("keys: two API keys have the same name. Rename one.")
@@ -151,9 +170,8 @@ def _resolved(settings: ServeSettings, path: Path | None) -> dict[str, str | Non
     found: dict[str, str | None] = {}
     if settings.default_strategy is not None:
         found["default_strategy"] = selector_name(settings.default_strategy)
-    if settings.default_stop is not None:
-        is_off = settings.default_stop == NO_STOP
-        found["default_stop"] = None if is_off else str(parse_rule(settings.default_stop, among=LIVE_RULES))
+    if settings.default_stop not in (None, NONE):
+        found["default_stop"] = str(parse_rule(str(settings.default_stop), among=LIVE_RULES))
     if path is not None and settings.evaluator and os.path.exists(beside := path.parent / settings.evaluator):
         found["evaluator"] = str(beside)
     return found

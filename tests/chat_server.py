@@ -25,12 +25,14 @@ class ChatServer:
             `hangs`, to send the text and then nothing until the client leaves.
         asked: bodies of the requests, in order.
         num_hanging: requests that wait for their client to leave.
+        takes_text: it also completes plain prompts.
     """
 
     reply: Callable[[dict[str, Any]], dict[str, Any]]
     asked: list[dict[str, Any]] = field(default_factory=list)
     num_hanging: int = 0
     url: str = ""
+    takes_text: bool = False
     lock: threading.Lock = field(default_factory=threading.Lock)
 
     @contextlib.contextmanager
@@ -60,7 +62,7 @@ class _Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         with contextlib.suppress(ConnectionError, json.JSONDecodeError):  # the client has left
             body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-            if self.path.endswith("/chat/completions"):
+            if self.path.endswith("/completions" if self.chat.takes_text else "/chat/completions"):
                 self._complete(body)
             else:
                 self._send(404, {"error": {"message": "Not Found"}})
@@ -120,6 +122,7 @@ def _deltas(message: dict[str, Any]) -> Iterator[dict[str, Any]]:
     yield {"role": "assistant"}
     for name in ("reasoning_content", "content"):
         yield from ({name: word} for word in re.findall(r"\s*\S+", message.get(name) or ""))
+    yield from ({"reasoning_details": [piece]} for piece in message.get("reasoning_details", ()))
     for index, call in enumerate(message.get("tool_calls", ())):
         name, arguments = call["function"]["name"], call["function"]["arguments"]
         yield {"tool_calls": [{**call, "index": index, "function": {"name": name, "arguments": arguments[:3]}}]}

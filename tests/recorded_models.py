@@ -12,7 +12,6 @@ from quorum.embedded import DEMO_SAMPLES
 from quorum.loading import models
 from quorum.loading.serving import NamedModels
 from quorum.models import Completion, Request, SamplingParams
-from quorum.models.options import GeneratorOptions
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.selector import Needs, Ranking, Selector, rank_by_confidence, register_selector
 from quorum.server.engine import Models
@@ -94,4 +93,4 @@ class RecordedModels:
     def __call__(self) -> Models:
         register_selector(Shortest())
         models.load_generator = load_recorded
-        return NamedModels("embedded", self.evaluator, None, GeneratorOptions())()
+        return NamedModels("embedded", self.evaluator or "none")()

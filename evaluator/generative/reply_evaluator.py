@@ -26,7 +26,13 @@ from quorum.samples.fields.chat import bare_solution
 PARAMS = SamplingParams(temperature=0.6, top_p=0.95, num_alternatives=5)
 
 # The colon tells a verdict from a sentence about one. The lengths are limited because replies may be hostile.
-_VERDICT = re.compile(r"\bverdict\W{0,9}:\W{0,20}(?:solution\W{1,9})?(\w+)", re.IGNORECASE)
+_VERDICT = re.compile(
+    r"\bverdict\W{0,9}:\W{0,20}(?:(?:boxed|text\w*)\{)*"
+    r"(?:(?:the )?(?:solution|answer|claim)\W{1,9}(?:is\W{1,9})?)?(\w+)(?=(.{0,200}))",
+    re.IGNORECASE,
+)
+_DENIAL = re.compile(r"\b(?:but|so|however|therefore|thus|yet)\b.*\b(?:incorrect|wrong|not correct)\b", re.IGNORECASE)
+_VERDICT_REACH = 600  # characters at the end of a reply
 
 Verdicts = Sequence[float | None]
 """The probability of the positive verdict in each reply: 1 or 0 if only the word is known, None without a verdict."""
@@ -138,12 +144,20 @@ def writes_replies(evaluator: Evaluator) -> bool:
 
 
 def last_verdict(reply: str) -> str | None:
-    """The word after `Verdict:` in the last line of a reply, in lower case; None if it has none.
+    """The word after the last `Verdict:` of a reply, in lower case; None if it has none.
 
-    Earlier lines do not count, because they may quote a solution that contains a verdict.
+    "correct method, but incorrect" is "incorrect". If more text follows on later lines, only "incorrect" and "refuted"
+    count, because any other verdict may be quoted from a solution that praises itself.
     """
-    words = _VERDICT.findall(reply.rstrip().rpartition("\n")[2])
-    return words[-1].lower() if words else None
+    end = reply[-_VERDICT_REACH:]
+    *_, found = None, *_VERDICT.finditer(end)
+    if found is None:
+        return None
+    word = found[1].lower()
+    if (word == "correct" and _DENIAL.search(found[2])) or f"{word}{found[2]}".lower().startswith("not correct"):
+        word = "incorrect"
+    goes_on = any(map(str.isalnum, end[found.end() :].partition("\n")[2]))
+    return None if goes_on and word not in ("incorrect", "refuted") else word
 
 
 def verdict_prob(completion: Completion, words: Mapping[str, bool]) -> float | None:
@@ -154,10 +168,11 @@ def verdict_prob(completion: Completion, words: Mapping[str, bool]) -> float | N
     Args:
         words: the possible verdicts, and what they mean.
     """
-    written = words.get(last_verdict(completion.text) or "")
+    written = words.get(word := last_verdict(completion.text) or "")
     if written is None:
         return None
-    alternatives = _alternatives_at(words, completion.last_tokens)
+    is_last = re.search(rf"\b{word}\W*\Z", completion.text[-40:], re.IGNORECASE)  # else a remark follows
+    alternatives = _alternatives_at(words, completion.last_tokens) if is_last else {}
     probs = {True: 0.0, False: 0.0}
     for token, logprob in alternatives.items():
         start = token.strip(" *").lower()
@@ -219,6 +234,10 @@ class LabelEvaluator:
     def num_tokens(self) -> int:
         """Number of tokens that the engine reports having processed, or 0 if it does not report any."""
         return int(getattr(self._engine, "num_tokens", 0))
+
+    def for_request(self, sampler: Sampler | None = None) -> "LabelEvaluator":
+        """Requests to a server can share it, since they count no tokens."""
+        return self
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         """P(correct) of each solution; None if the engine cannot process it, NaN if it returns no number.

@@ -7,6 +7,7 @@ Sources: vLLM's docs/models/pooling_models, SGLang's http_server.py, text-embedd
 
 import asyncio
 import contextlib
+import copy
 import itertools
 import math
 import threading
@@ -256,6 +257,12 @@ class RewardServer:
         notes = [RAW_REWARDS] if self._is_reward else []
         notes += [] if self._endpoint.takes_chat or self._endpoint.path in _PAIRED else [PLAIN_TEXT]
         return " ".join(f"{self.name} {note}" for note in notes) or None
+
+    def for_request(self, sampler: object = None) -> "RewardServer":
+        """A copy whose count of tokens starts at 0."""
+        own = copy.copy(self)
+        own.num_tokens = 0
+        return own
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         """The score of each solution; None if it is empty or the server refuses it, usually for its length."""

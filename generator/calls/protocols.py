@@ -12,6 +12,15 @@ from quorum.models.remote.errors import NO_RAW_PROMPT
 from quorum.problems.templates import PYTHON_HINT, PYTHON_TOOL
 
 STOP = "```output"  # where a model begins to imagine the output
+# The words that OpenMath-Nemotron was trained on. Source: `format_code_output` of NVIDIA/NeMo-Skills.
+_CALLS_LEFT = (
+    "Remaining code executions: {}. You will not be able to call code when you run out of executions, so use it "
+    "wisely. Note that you can still continue solving the problem without code after that."
+)
+_NONE_LEFT = (
+    "You have run out of code executions! You can no longer write or execute code. Now you should continue solving the "
+    "problem by relying on your mathematical reasoning and analytical skills."
+)
 
 
 @dataclass(frozen=True)
@@ -108,11 +117,13 @@ class Inline(_Raw):
     Attributes:
         system, question: the instructions that it was trained with; `{}` stands for the user's message.
         opening: what its template writes at the start of a reply.
+        max_calls: if set, each output is followed by the number of calls that are left, in the words that it learned.
     """
 
     system: str = ""
     question: str = "{}"
     opening: str = ""
+    max_calls: int = 0
 
     def params(self, params: SamplingParams, *, is_first: bool, is_remote: bool) -> SamplingParams:
         return replace(params, stop_strings=(*params.stop_strings, STOP))
@@ -126,7 +137,17 @@ class Inline(_Raw):
 
     def next(self, request: Request, turn: Turn, outputs: Sequence[str]) -> Request:
         written = turn.message["content"].removeprefix(self.opening)
-        return replace(request, prompt=f"{request.prompt}{written}\n{output_block(outputs[-1])}\n")
+        return replace(
+            request, prompt=f"{request.prompt}{written}\n{output_block(outputs[-1])}\n{self._calls_left(request)}"
+        )
+
+    def _calls_left(self, request: Request) -> str:
+        num_left = self.max_calls - 1 - request.prompt.count("\n```system\n")
+        return (
+            f"```system\n{_CALLS_LEFT.format(num_left) if num_left > 0 else _NONE_LEFT}\n```\n"
+            if self.max_calls
+            else ""
+        )
 
 
 PROTOCOLS: dict[str, Fenced] = {  # by a pattern of the model's name
@@ -137,6 +158,7 @@ PROTOCOLS: dict[str, Fenced] = {  # by a pattern of the model's name
         question="Solve the following math problem, integrating natural language reasoning with Python code "
         "executions.\nYou may perform up to 8 Python code calls to assist your reasoning.\n\n{}",
         opening="<think>\n",
+        max_calls=8,
     ),
     # Source: the model card of Qwen/Qwen2.5-Math-7B-Instruct.
     r"qwen2\.5-math.*instruct": Inline(

@@ -103,6 +103,7 @@ class Transcript:
             is_prompt_shared=first.is_prompt_shared,
             turns=tuple(self._messages) if has_text else (),
             num_reread_tokens=sum(part.num_prompt_tokens for part in self.parts[1:]),
+            limit=f"the limit of {MAX_CALLS} calls of Python" if len(self._calls) > MAX_CALLS else last.limit,
         )
 
 

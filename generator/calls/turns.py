@@ -4,25 +4,25 @@ import contextlib
 import json
 import re
 import textwrap
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 from quorum.models import Completion
 from quorum.models.protocols import ToolCall
-from quorum.models.replies import REASONING_KEYS, reply_text
-from quorum.problems.templates import PYTHON
+from quorum.models.replies import REASONING_KEYS, provider_fields, reply_text
+from quorum.problems.templates import PYTHON, TOOL_NAME
 
 Form = Literal["tools", "harmony", "tagged", "fenced"]
 FORMS: tuple[Form, ...] = ("tools", "harmony", "tagged", "fenced")
 Message = dict[str, Any]
 
-BAD_CALL = f'Error: cannot read this call. Call the tool `{PYTHON}` with the arguments {{"code": "..."}}.'
+BAD_CALL = f'Error: cannot read this call. Call the tool `{TOOL_NAME}` with the arguments {{"code": "..."}}.'
 
 # gpt-oss names the recipient before or after the channel. Servers may drop its special tokens.
 _CHANNEL = r"(?:<\|channel\|>)?(?:analysis|commentary)"
 _HARMONY = re.compile(
-    rf"to=(?:functions\.)?python(?:{_CHANNEL})?(?: ?(?:<\|constrain\|>)?(?:code|json))?(?:<\|message\|>)?"
+    rf"to=(?:functions\.)?(?:run_)?python(?:{_CHANNEL})?(?: ?(?:<\|constrain\|>)?(?:code|json))?(?:<\|message\|>)?"
     r"(.*?)(?:<\|call\|>|<\|end\|>|\Z)",
     re.DOTALL,
 )
@@ -91,7 +91,7 @@ def read_turn(completion: Completion, forms: Collection[Form] = FORMS, *, number
         completion = replace(completion, reasoning=words if form == "harmony" else None)
     message = _message(completion, written)
     if form == "harmony":  # chat templates take its own tool only as a function
-        call = ToolCall(f"call_{number}", PYTHON, json.dumps({"code": calls[0].code}))
+        call = ToolCall(f"call_{number}", TOOL_NAME, json.dumps({"code": calls[0].code}))
         message = _message(completion, "" if in_reasoning else words) | {"tool_calls": [_as_sent(call)]}
     return Turn("" if in_reasoning else words, words if in_reasoning else reasoning, message, calls, form)
 
@@ -148,8 +148,7 @@ def _json(text: str) -> object:
 
 def _message(completion: Completion, content: str) -> Message:
     """The reasoning goes back in the field that it came in, or else in the text."""
-    sent = completion.message or {}
-    fields = {name: sent[name] for name in (*REASONING_KEYS, "reasoning_details") if sent.get(name)}
+    fields = provider_fields(completion.message or {})
     if not completion.reasoning and any(name in fields for name in REASONING_KEYS):
         fields = {}
     elif completion.reasoning:
@@ -159,10 +158,9 @@ def _message(completion: Completion, content: str) -> Message:
 
 def _sent_back(completion: Completion, number: int) -> list[Message]:
     """The calls with their ids, and with the signatures that Gemini adds."""
-    sent: Sequence[Mapping[str, Any]] = (completion.message or {}).get("tool_calls") or ()
     return [
         _as_sent(replace(call, id=call.id or f"call_{number}_{index}"))
-        | ({"extra_content": extra} if sent and (extra := sent[index].get("extra_content")) else {})
+        | ({"extra_content": call.extra_content} if call.extra_content else {})
         for index, call in enumerate(completion.tool_calls)
     ]
 

@@ -11,6 +11,7 @@ from quorum.generator.calls.protocols import Fenced, protocol_for
 from quorum.generator.calls.transcript import Transcript
 from quorum.generator.calls.turns import BAD_CALL, Call
 from quorum.models import Completion, Request, Sampler, SamplingParams
+from quorum.models.caller import CALLER
 from quorum.models.capabilities import draws_in_tasks
 from quorum.models.remote.event_loop import event_loop, run, submit
 from quorum.models.remote.sample_tasks import Draw, in_tasks
@@ -51,7 +52,9 @@ class WithPython:
             Transcript(protocol, protocol.first(requests[number], params), sample, params.max_tokens)
             for number, sample in places
         ]
-        interpreters = [Interpreter(_interpreters(), transcript.request.seeds[0]) for transcript in transcripts]
+        interpreters = [
+            Interpreter(_interpreters(), transcript.request.seeds[0], caller=CALLER.get()) for transcript in transcripts
+        ]
         writing = list(range(len(places)))
         running: dict[int, Future[list[str]]] = {}
         try:
@@ -88,7 +91,7 @@ class _PythonDraw:
         return self._turn is not None and self._turn.is_open
 
     async def complete(self) -> Completion:
-        interpreter = Interpreter(_interpreters(), self._request.seeds[self._sample])
+        interpreter = Interpreter(_interpreters(), self._request.seeds[self._sample], caller=CALLER.get())
         try:
             await _interpreters().reserve([interpreter])
             protocol, part = await self._first_turn()

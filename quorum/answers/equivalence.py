@@ -13,12 +13,12 @@ from quorum.answers.keys import Canonical, canonical
 from quorum.answers.policy import Policy
 
 
-def is_correct(answer: str | None, *, problem: str, expected: str) -> bool:
+def is_correct(answer: str | None, *, problem: str, expected: str, policy: Policy = Policy()) -> bool:
     """Whether an answer to a problem equals the expected one, both read as the problem asks for them."""
     if answer is None:
         return False
     answer, expected = (as_asked(text, problem, expected=expected) for text in (answer, expected))
-    return grade(candidate=answer, expected=expected) is Grade.EQUAL
+    return grade(candidate=answer, expected=expected, policy=policy) is Grade.EQUAL
 
 
 class Grade(Enum):
@@ -37,11 +37,13 @@ class Grouping:
         labels: a cluster number per answer, numbered by first appearance; None for no answer.
         correct: the cluster that equals the expected answer; None if there is none.
         num_unknown: number of answers that could not be compared with the expected answer. They count as wrong.
+        grades: one per answer, unless exactly those of the cluster `correct` are right; see `group_answers`.
     """
 
     labels: tuple[int | None, ...]
     correct: int | None
     num_unknown: int
+    grades: tuple[bool, ...] = ()
 
 
 def grade(*, candidate: str | None, expected: str, policy: Policy = Policy()) -> Grade:

@@ -1,14 +1,17 @@
 """Find answers that are not single values: yes or no, the letter of a choice, a date, words, or several parts.
 
-A text that marks no answer has its answer guessed from its last value. If the expected answer is not a value, that
-guess cannot be right, so the text is searched for an answer of the same form. Only the form matters, never which
-answer is expected.
+A text that marks no answer has its answer guessed from its last value. If the question asks for something else, that
+guess cannot be right, so the text is searched for an answer of the form that it asks for.
 """
 
 import re
+from collections.abc import Sequence
+from functools import lru_cache
 from itertools import pairwise
+from typing import Literal, NamedTuple
 
 from quorum.answers.boxes import find_boxes
+from quorum.answers.choices import has_choices
 from quorum.answers.names import items
 from quorum.answers.phrases import chosen_letter
 from quorum.answers.units import DATE
@@ -34,50 +37,116 @@ _BOX_REACH = 800  # characters before the last box
 _REACH = 400  # characters at the end of a text
 
 
-def in_form_of(expected: str, text: str) -> str | None:
-    """The answer of a text in the form of the expected one; None if it has none, or the expected answer is a value.
+_SENTENCE_START = r"(?:\A|[.:!\n]\s*|, )"
+_ASKS_VERDICT = re.compile(
+    rf"\b(?:yes or no|true or false|yes/no|true/false|(?:determine|decide) whether)\b|{_SENTENCE_START}"
+    r"(?:is|are|was|were|do|does|did|can|could|will|would|has|have|must|should) (?!you\b)(?:[^.?]|\.\d){1,300}\?",
+    re.IGNORECASE,
+)
+_ASKS_VALUE = re.compile(r"\b(?:how|what|which|find|compute|calculate|evaluate|solve|simplify)\b", re.IGNORECASE)
+_ASKS_DATE = re.compile(r"\bdate\b|MM/DD|YYYY", re.IGNORECASE)
+_ASKS_LETTER = re.compile(r"\b(?:which of the(?:se| following)|options?|choices?)\b", re.IGNORECASE)
+_ASKS_WORDS = re.compile(
+    r"\b(?:who|whom|whose|where|(?:which|what)(?: is the)? (?:capital|city|country|colou?r|day|month"
+    r"|name|word|animal))\b[^.?]{0,200}\?",
+    re.IGNORECASE,
+)
+_ASKS_AMOUNT = re.compile(r"\bhow (?:many|much|long|far|old)\b|[$=]", re.IGNORECASE)
+_ASKS_SEVERAL = re.compile(
+    r"\b(?:(?:find|determine|list|enter) all|what are|separated by commas|respectively)\b|\(a\).{1,400}\(b\)"
+    r"|\?.{1,400}\?"
+    r"|\b(?:find|determine|compute|calculate|give|what is) (?:(?! of | between | if | when | for )[^.?]){1,80} and "
+    r"|\b(?:find|determine) (?:the|both)(?: \w+)? (?:roots|solutions|values|zeros)\b",
+    re.IGNORECASE | re.DOTALL,
+)
+_QUESTION_REACH = 1_000  # characters at the end of a problem
+
+Kind = Literal["value", "verdict", "date", "letter", "words"]
+
+
+class Form(NamedTuple):
+    """What an answer looks like. `num_parts` is None for several, of unknown number."""
+
+    kind: Kind
+    num_parts: int | None = 1
+
+
+@lru_cache(maxsize=1_024)
+def asked_form(problem: str) -> Form:
+    """The form that a question asks for. "Is 91 prime?" asks for a verdict, "Can you tell how many?" for a value."""
+    question = problem[-_QUESTION_REACH:]
+    kind: Kind = "value"
+    if has_choices(problem):
+        kind = "letter"
+    elif (asked := _ASKS_VERDICT.search(question)) and not _ASKS_VALUE.search(question, asked.start()):
+        kind = "verdict"
+    elif not _ASKS_AMOUNT.search(question):
+        kinds: dict[Kind, re.Pattern[str]] = {"date": _ASKS_DATE, "letter": _ASKS_LETTER, "words": _ASKS_WORDS}
+        kind = next((name for name, pattern in kinds.items() if pattern.search(question)), kind)
+    return Form(kind, None if _ASKS_SEVERAL.search(question) else 1)
+
+
+def form_of(expected: str) -> Form:
+    """The form of a reference answer. Only for grading a single solution, because a vote must not depend on it."""
+    if expected.lower() in _VERDICTS:
+        return Form("verdict")
+    if DATE.fullmatch(expected):
+        return Form("date")
+    num_parts = len(items(expected)) if "," in expected and not _THOUSANDS.search(expected) else 1
+    if _LETTER.fullmatch(expected) or _LETTERS.fullmatch(expected):
+        return Form("letter", num_parts)
+    return Form("value" if _MATHEMATICS.search(expected) else "words", num_parts)
+
+
+def in_form(kind: Kind, text: str) -> str | None:
+    """The answer of a text that is of this kind; None if it has none, or the kind is a value.
 
     "No, 91 is 7 times 13." is `No` and "It is 1, which is option A." is `A`. A reply of up to three words is the answer
     as it stands, and so is a last line after "The answer is".
     """
     end = text[-_REACH:].strip()
-    if expected.lower() in _VERDICTS:
+    if kind == "value":
+        return None
+    if kind == "verdict":
         found = _VERDICT.findall(end) or _VERDICT.findall(text[:20])
         return found[0] if len({word.lower() for word in found}) == 1 else None
-    if DATE.fullmatch(expected):
+    if kind == "date":
         return next(reversed(DATE.findall(end.rpartition("\n")[2])), None)
-    if _LETTERS.fullmatch(expected) and _LETTERS.fullmatch(end.rstrip(".")):
-        return end.rstrip(".")
-    if _LETTER.fullmatch(expected):
-        if letter := _letter(end.rpartition("\n")[2]):
+    if kind == "letter":
+        if letter := end.rstrip(".") if _LETTERS.fullmatch(end.rstrip(".")) else _letter(end.rpartition("\n")[2]):
             return letter
-    elif not _MATHEMATICS.search(expected) and (stated := _STATED.match(end)):
+    elif stated := _STATED.match(end):
         return stated[1].partition(". ")[0].strip(".*\"' ") or None
     reply = end.rstrip(".")
-    return reply if _WORDS.fullmatch(expected) and _WORDS.fullmatch(reply) else None
+    return reply if _WORDS.fullmatch(reply) else None
 
 
-def all_parts(expected: str, text: str, start: int) -> str | None:
-    """The last boxes of a text as one answer, if they have as many parts as the expected one; otherwise None.
+def all_parts(num_parts: int | None, text: str, start: int) -> str | None:
+    """The last boxes of a text as one answer, if they have the parts that are asked for; otherwise None.
 
     "The quotient is \\boxed{x} and the remainder is \\boxed{5}" answers a problem that asks for both.
 
     Args:
         start: where the text's last answer is marked. That has to be the last box.
     """
-    num_parts = len(items(expected)) if "," in expected and not _THOUSANDS.search(expected) else 1
     floor = max(0, start - _BOX_REACH)
     end = text[floor:]
-    boxes = find_boxes(end) if num_parts > 1 else []
+    boxes = find_boxes(end) if num_parts != 1 else []
     if not boxes or floor + boxes[-1].start != start:
         return None
     parts = list(boxes[-1].contents)
     for later, box in pairwise(reversed(boxes)):
-        if len(items(", ".join(parts))) >= num_parts or _CORRECTS.search(end, box.end, later.start):
+        is_complete = len(items(", ".join(parts))) >= num_parts if num_parts else _repeats(box.contents, parts)
+        if is_complete or _CORRECTS.search(end, box.end, later.start):
             break
         parts = [*box.contents, *parts]
     answer = ", ".join(parts)
-    return answer if len(parts) > len(boxes[-1].contents) and len(items(answer)) == num_parts else None
+    return answer if len(parts) > len(boxes[-1].contents) and num_parts in (None, len(items(answer))) else None
+
+
+def _repeats(earlier: Sequence[str], parts: Sequence[str]) -> bool:
+    """Whether the last boxes sum up an earlier one: they have a list, or the same text."""
+    return any("," in part or part in earlier for part in parts)
 
 
 def _letter(line: str) -> str | None:

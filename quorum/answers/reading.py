@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from quorum.answers.asked import as_asked
 from quorum.answers.choices import has_choices
 from quorum.answers.endings import Ending, end_of_solution, ending, is_broken
-from quorum.answers.forms import all_parts, in_form_of
+from quorum.answers.forms import Form, all_parts, asked_form, form_of, in_form
 from quorum.answers.guard import guarded
 from quorum.answers.marks import MAX_SOLUTION, find_answer, guess, last_firm
 from quorum.answers.phrases import chosen_letter
@@ -70,16 +70,18 @@ def read_sample(
     reasoning: str | None = None,
     last_number: bool = True,
     policy: Policy = Policy(),
+    as_written: bool = False,
 ) -> Reading:
     """Read one sample by itself. `extract_answer` lists the rules.
 
     Args:
         text: the solution, with or without the reasoning before it.
         problem: if given, the answer has the form that it asks for, such as the letter of a choice.
-        expected: tells what to look for in a text that marks no answer, if it is not a value; see `in_form_of`.
+        expected: tells the form of the answer instead of the problem. Not for samples that vote; see `form_of`.
         finish_reason: "stop" and "length" decide whether the sample was cut off. Without one, the text decides.
         reasoning: what the model thought, if that is kept apart from `text`.
         last_number: whether a finished text that marks no answer gets the value in its conclusion.
+        as_written: keep the answer as the text has it, for a caller that applies `as_asked` later.
     """
     text, ends_with_output = without_calls(without_prompt(text))
     start, end = solution_span(text)
@@ -89,6 +91,7 @@ def read_sample(
         problem=problem,
         expected=expected,
         policy=policy,
+        as_written=as_written,
     )
     said = (finish_reason or "").lower()
     is_cut_off = True if said in _CUT_OFF or ends_with_output else False if said in _FINISHED else None
@@ -148,6 +151,7 @@ class _Sample:
     problem: str | None
     expected: str | None
     policy: Policy
+    as_written: bool
 
     def read(self, *, is_cut_off: bool | None, last_number: bool) -> Reading:
         """The reading of the solution; `is_cut_off` is None if only the text can tell."""
@@ -166,15 +170,19 @@ class _Sample:
         ):
             return cut
         answer = statement.answer if statement else guess(solution, last_number=last_number)
-        if self.expected and last_number and not is_marked:
-            answer = in_form_of(self.expected, solution) or answer
-        elif self.expected and statement and is_marked:
-            answer = all_parts(self.expected, solution, statement.start) or answer
+        if last_number and not is_marked:
+            answer = in_form(self._form.kind, solution) or answer
+        elif statement and is_marked and solution.find("box", 0, statement.start) >= 0:
+            answer = all_parts(self._form.num_parts, solution, statement.start) or answer
         if answer is None and self.problem is not None and has_choices(self.problem):
             answer = chosen_letter(solution.strip().rpartition("\n")[2])
         runs_on = is_cut_off is None and is_closed and is_marked and is_broken(solution)
         reading = Reading(self._asked(answer), is_marked, is_cut_off=runs_on, has_reasoning=bool(self.closed))
         return reading if end is None else self._in_doubt(reading, end)
+
+    @property
+    def _form(self) -> Form:
+        return form_of(self.expected) if self.expected else asked_form(self.problem or "")
 
     def unfinished(self, reasoning: str) -> Reading:
         """The reading of reasoning that never ends."""
@@ -215,4 +223,4 @@ class _Sample:
         return bool(self.closed) and len(summary) >= _MIN_OPEN and not summary.endswith((".", "。", "!"))
 
     def _asked(self, answer: str | None) -> str | None:
-        return answer if answer is None or self.problem is None else as_asked(answer, self.problem)
+        return answer if answer is None or self.problem is None or self.as_written else as_asked(answer, self.problem)

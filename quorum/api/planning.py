@@ -196,7 +196,11 @@ def plan(
         budget=budget,
         reading=samples.reading,
         held_out=picker.held_out(seed=seed),
-        source=_source(data, graded.problems, generator, evaluator),
+        source=replace(
+            _source(data, graded.problems, generator, evaluator),
+            policy=samples.policy,
+            last_number=options.get("last_number", True),
+        ),
         reranker=train_validated(validation) if validation and chosen and chosen.uses_reranker else None,
     )
 

@@ -5,10 +5,10 @@ import json
 from pathlib import Path
 from typing import Any, get_args
 
-from quorum.commands.options import add_choice_arguments, amount, json_object, positive, seed, share
+from quorum.commands.options import add_option, amount, json_object, positive, seed, share
 from quorum.models.names import AND
 from quorum.models.options import GeneratorOptions, Precision
-from quorum.models.speed import DEFAULT_N
+from quorum.solving.options import OPTIONS
 from quorum.types import Solutions
 
 MODEL_HELP = "model folder, Hugging Face name, URL#MODEL of a server, or embedded"
@@ -43,37 +43,23 @@ def add_generator_argument(parser: argparse.ArgumentParser, *, default: str | No
 
 
 def add_device_argument(parser: "argparse.ArgumentParser | argparse._ArgumentGroup") -> None:
-    parser.add_argument("--device", help="cpu, cuda, cuda:1 or mps (default: a GPU if there is one)")
+    add_option(parser, "device")
 
 
 def add_sampling_arguments(parser: argparse.ArgumentParser, *, n: int | None) -> None:
     """How many samples to draw, and the generator's options. Without `n`, the default depends on the machine."""
     group = parser.add_argument_group("sampling")
-    shown = n or f"{DEFAULT_N}, or fewer if the generator is slow on this machine"
-    group.add_argument("--n", type=positive, default=n, metavar="N", help=f"samples per problem (default: {shown})")
+    add_option(group, "n", **({"default": n, "help": f"samples per problem (default: {n})"} if n else {}))
     for name, field in GeneratorOptions.model_fields.items():
         group.add_argument(f"--{name.replace('_', '-')}", help=field.description, **_ARGUMENTS[name])
-    group.add_argument("--seed", type=seed, default=0, help="random seed (default: 0)")
-    add_device_argument(group)
-    group = parser.add_argument_group("methods")
-    group.add_argument(
-        "--run-code",
-        action="store_true",
-        default=None,
-        help="let the model calculate: each sample gets a Python interpreter with SymPy and NumPy, in a sandbox",
-    )
-    group.add_argument(
-        "--method",
-        metavar="NAME",
-        help="independent samples; aggregate, in which each new solution reads several earlier ones; or refine, in "
-        "which the best ones are rewritten with the evaluator's critiques (default: independent)",
-    )
-    group.add_argument(
-        "--rounds",
-        type=positive,
-        metavar="R",
-        help="most rounds of N samples for aggregate and refine, including the first (default: 3)",
-    )
+    _add_options(group, but="n")
+    _add_options(parser.add_argument_group("methods"))
+
+
+def _add_options(group: "argparse._ArgumentGroup", *, but: str = "") -> None:
+    for name, option in OPTIONS.items():
+        if option.metadata.get("group") == group.title and name != but:
+            add_option(group, name)
 
 
 def add_solving_arguments(parser: argparse.ArgumentParser) -> None:
@@ -88,31 +74,18 @@ def add_solving_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--evaluator",
         metavar="MODEL",
-        help=f"the same, a reranker's file, or none for the majority vote; {ASKING_HELP} (default: embedded with the "
-        "embedded generator, otherwise none)",
+        help=f"the same, a reranker's file, or none for the majority vote; {ASKING_HELP} (default: local and "
+        "embedded with those generators, otherwise none)",
     )
     add_sampling_arguments(parser, n=None)
-    group = parser.add_argument_group("choosing")
-    add_choice_arguments(group)
-    group.add_argument(
-        "--stop",
-        metavar="RULE",
-        help="stop sampling early: race, once one answer leads, which cancels the running samples; lossless, once "
-        "further samples cannot change the answer; anytime:0.05 or budget:0.05, once it is settled with an error of at "
-        "most 5%%; or none",
-    )
-    parser.set_defaults(k=None, top_n=None, seed=None)
-
-
-SETTINGS = {  # option of `add_solving_arguments` -> its setting in the file
-    **{name: name for name in ("generator", "evaluator", "device", "run_code", "method", "rounds")},
-    **{name: f"sampling.{name}" for name in GeneratorOptions.model_fields},
-    **{name: f"default_{name}" for name in ("n", "strategy", "k", "top_n", "stop", "max_risk", "scoring", "seed")},
-}
+    _add_options(parser.add_argument_group("choosing"))
+    parser.set_defaults(**dict.fromkeys(OPTIONS))
 
 
 def setting_overrides(args: argparse.Namespace) -> list[str]:
     """The options of `add_solving_arguments` that were given, as `setting=value`."""
+    from quorum.server.settings import SETTINGS
+
     given = {setting: value for name, setting in SETTINGS.items() if (value := getattr(args, name)) is not None}
     if args.max_risk is not None:
         given.setdefault("default_stop", None)  # they exclude each other, and the command line wins

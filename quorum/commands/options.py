@@ -5,19 +5,23 @@ import json
 import math
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import fields
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, cast, get_args
+
+from pydantic import NonNegativeInt, PositiveInt
 
 from quorum.answers.policy import Policy
 from quorum.api.sample_data import SampleOptions, with_options
 from quorum.errors import InputError
 from quorum.reranking.display import names as naming
-from quorum.reranking.scoring_rules import SCORING_RULES
+from quorum.reranking.options import SelectorOptions
 from quorum.reranking.selector import SELECTORS, selector_name
-from quorum.reranking.strategies import ALIASES, DEFAULT_K, DEFAULT_STRATEGY, DEFAULT_TOP_N, STRATEGIES, VOTE
+from quorum.reranking.strategies import ALIASES, STRATEGIES
 from quorum.samples import ReadOptions
 from quorum.samples.importers import IMPORTERS
 from quorum.samples.rows import SCORE_TRANSFORMS, STEP_SCORES
+from quorum.solving.options import OPTIONS, Risk, StrategyName
 
 if TYPE_CHECKING:
     from quorum.models import Evaluator
@@ -178,48 +182,34 @@ def add_unlabelled_argument(parser: argparse.ArgumentParser) -> None:
 
 def add_choice_arguments(parser: "argparse.ArgumentParser | argparse._ArgumentGroup") -> None:
     """The options of `quorum.reranking.options.SelectorOptions`."""
-    aliases = {name: f" or {alias}" for alias, name in ALIASES.items()}
-    described = [f"{name}{aliases.get(name, '')}: {naming.meaning(name, 0)}" for name in STRATEGIES]
-    described += [f"{name}: {selector.description}" for name, selector in SELECTORS.items()]
-    described.append("reranker: a reranker's most probable answer")
-    parser.add_argument(
-        "--strategy",
-        type=strategy,
-        metavar="NAME",
-        help=f"how to choose the answer (default: a reranker's most probable answer, {DEFAULT_STRATEGY} with scores, "
-        f"else {VOTE}). {'; '.join(described).replace('%', '%%')}",
-    )
-    add_size_arguments(parser)
-    parser.add_argument(
-        "--scoring",
-        choices=list(SCORING_RULES),
-        help="which solutions the evaluator scores: all; exact, until no score can change the answer; lazy, until one "
-        "answer is clearly ahead (default: all, and exact for verdicts:MODEL)",
-    )
-    parser.add_argument(
-        "--max-risk",
-        type=risk,
-        metavar="R",
-        help="withhold uncertain answers, so that at most a share R of the answers given is wrong, such as 0.1; needs "
-        "a reranker or a calibrated evaluator",
-    )
+    for field in fields(SelectorOptions):
+        if field.name in OPTIONS:
+            add_option(parser, field.name)
 
 
 def add_size_arguments(parser: "argparse.ArgumentParser | argparse._ArgumentGroup") -> None:
     """The parameters of strategies."""
-    parser.add_argument(
-        "--k",
-        type=positive,
-        default=DEFAULT_K,
-        help=f"number of largest clusters that the MajK strategies choose from (default: {DEFAULT_K})",
-    )
-    parser.add_argument(
-        "--top-n",
-        type=positive,
-        default=DEFAULT_TOP_N,
-        metavar="N",
-        help=f"number of best-scored samples that vote in maj1.topn (default: {DEFAULT_TOP_N})",
-    )
+    add_option(parser, "k")
+    add_option(parser, "top_n")
+
+
+def add_option(parser: "argparse.ArgumentParser | argparse._ArgumentGroup", name: str, **changes: Any) -> None:
+    """The flag of one of the `SolverOptions`, with changes to argparse's arguments."""
+    option = OPTIONS[name]
+    kind: Any = get_args(option.type)[0] if option.default is None else option.type
+    parsers = {PositiveInt: positive, NonNegativeInt: seed, Risk: risk, StrategyName: strategy, str: None}
+    flag = {"default": option.default, **option.metadata["flag"]}
+    flag |= {"action": "store_true", "default": None} if kind is bool else {"type": parsers.get(kind, kind)}
+    if kind == StrategyName:
+        flag["help"] += f". {_strategies_help()}"
+    parser.add_argument(f"--{name.replace('_', '-')}", **flag | changes)
+
+
+def _strategies_help() -> str:
+    aliases = {name: f" or {alias}" for alias, name in ALIASES.items()}
+    described = [f"{name}{aliases.get(name, '')}: {naming.meaning(name, 0)}" for name in STRATEGIES]
+    described += [f"{name}: {selector.description}" for name, selector in SELECTORS.items()]
+    return "; ".join([*described, "reranker: a reranker's most probable answer"]).replace("%", "%%")
 
 
 def add_judge_argument(parser: argparse.ArgumentParser) -> None:

@@ -76,13 +76,16 @@ def run(args: argparse.Namespace) -> int:
         print(inert(warning), file=sys.stderr)
     for caveat, number in summary.caveats.items():
         say(f"warning: {counted(number, 'problem')}: {caveat}")
+    if summary.num_unscored:
+        unscored = counted(summary.num_unscored, "problem")
+        say(f"warning: no scores for {unscored}, so the majority vote chose. {summary.failure}".strip())
     if not args.quiet:
         num_rows, took_s = summary.counts.num_rows, time.monotonic() - start
         size = f"{counted(summary.num_problems, 'problem')}, {counted(num_rows, 'sample')}"
         print(f"{size}, {num_rows / took_s:,.0f} samples/s", file=sys.stderr)
         for line in _outcome(summary, args):
             print(line, file=sys.stderr)
-    return 0
+    return 1 if summary.num_unscored and not summary.num_scored else 0
 
 
 def _outcome(summary: "RerankSummary", args: argparse.Namespace) -> Iterator[str]:

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 
 from quorum.commands.model_options import add_solving_arguments, setting_overrides
 from quorum.errors import InputError
+from quorum.solving.options import SolverOptions
 
 if TYPE_CHECKING:
     from quorum.server.settings import ServeSettings
 
 _LOCAL_PORT = re.compile(r"(?://|@)(?:127\.0\.0\.1|0\.0\.0\.0|localhost|\[::1?\]):(\d+)")
-EMBEDDED, NONE = "embedded", "none"
 EXAMPLES = (
     "quorum serve --generator local",
     "quorum serve --config plan/serve.yaml",
@@ -46,63 +46,37 @@ def run(args: argparse.Namespace) -> int:
     if args.new_key is not None:
         print(_new_key(args.new_key))
         return 0
-    from quorum.loading.models import check_option, has_embedded, model_folder
+    from quorum.loading.models import model_folder
     from quorum.loading.serving import NamedModels
+    from quorum.loading.solving import resolved_options
     from quorum.models.remote.api_keys import with_own_keys
     from quorum.server.app import create_app, serve
     from quorum.server.history.store import SolveHistory
     from quorum.server.settings import load_settings
 
     settings = load_settings(args.config, os.environ, _overrides(args))
-    ships_with_evaluator = settings.generator == EMBEDDED and has_embedded("evaluator")
-    evaluator = settings.evaluator or (EMBEDDED if ships_with_evaluator else NONE)
-    generator, evaluator = with_own_keys(settings.generator, evaluator)
-    models = NamedModels(
-        generator, None if evaluator == NONE else evaluator, settings.device, settings.sampling, settings.method
-    )
-    check_option("--device", models.device, models.generator, models.evaluator)
-    model_folder(models.generator, "generator")  # fail before the server starts
-    if models.evaluator is not None:
-        model_folder(models.evaluator, "evaluator")
-    settings = _with_defaults(settings, models.evaluator)
+    generator, evaluator = with_own_keys(settings.generator, settings.evaluator)
+    assert generator is not None
+    model_folder(generator, "generator")  # fail before the server starts
+    options = resolved_options(generator, evaluator, SolverOptions.from_dict(settings.solver_options()))
+    models = NamedModels(generator, evaluator, options)
+    settings = _with_local(settings.model_copy(update={"default_n": options.n, "default_stop": options.stop}))
     settings = settings.model_copy(update={"port": _port(settings)})
     history = SolveHistory.open(settings.history) if settings.history.enabled else None
     serve(create_app(settings, models, preload=models.modules, history=history), settings)
     return 0
 
 
-def _with_defaults(settings: "ServeSettings", evaluator: str | None) -> "ServeSettings":
-    """Refuse defaults with which every request would fail. For `local`, add its own, and download the model."""
-    from quorum.loading.calibration import before_loading, load_calibrations
-    from quorum.loading.local import LOCAL_N, LOCAL_TIMEOUT_S, is_local, local_race
-    from quorum.loading.methods import check_method, critic_name
-    from quorum.reranking.options import SelectorOptions, make_selector
-    from quorum.reranking.stopping import parse_rule
-    from quorum.solving.solver import check_rounds
+def _with_local(settings: "ServeSettings") -> "ServeSettings":
+    """If a model is `local`, download it, and give requests more time."""
+    from quorum.loading.local import LOCAL_TIMEOUT_S, is_local
 
-    options = SelectorOptions(
-        strategy=settings.default_strategy,
-        k=settings.default_k,
-        top_n=settings.default_top_n,
-        max_risk=settings.default_max_risk,
-        scoring=settings.default_scoring,
-        calibrations=load_calibrations(evaluator),
-    )
-    stop = None if settings.default_stop is None else parse_rule(settings.default_stop)
-    if has_rounds := check_method(settings.method, settings.rounds, run_code=settings.run_code):
-        check_rounds(options, stop)
-    make_selector(
-        options, before_loading(evaluator or critic_name(settings.method)), stop=stop, num_samples=settings.default_n
-    )
-    if not is_local(settings.generator):
+    if not (is_local(settings.generator) or is_local(settings.evaluator)):
         return settings
     from quorum.models.llama_engine import prepare
 
     prepare()
-    race = None if has_rounds else local_race(options, before_loading(evaluator))
-    defaults = {"default_n": LOCAL_N, "default_stop": race and str(race), "timeout_s": LOCAL_TIMEOUT_S}
-    unset = {name: value for name, value in defaults.items() if name not in settings.model_fields_set}
-    return settings.model_copy(update=unset)
+    return settings.model_copy(update={"timeout_s": settings.timeout_s or LOCAL_TIMEOUT_S})
 
 
 def _port(settings: "ServeSettings") -> int:

@@ -5,18 +5,17 @@ import json
 import os
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import fields
 from functools import partial
 from itertools import islice
-from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, output_file
-from quorum.commands.model_options import SETTINGS, add_solving_arguments, setting_overrides
+from quorum.commands.model_options import add_solving_arguments, setting_overrides
 from quorum.commands.options import positive
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.reranking.display.numbers import counted
+from quorum.solving.options import DEFAULTS, NONE
 from quorum.terminal import inert
 
 PROBLEMS_AT_A_TIME = 16  # on a server
@@ -63,22 +62,16 @@ def run(args: argparse.Namespace) -> int:
     if args.input is not None:
         check_not_read([args.input], args.output)
     args.json = args.json or (args.output is not None and names_format(args.output) and not _began_as_text(args))
-    given = vars(args) if args.config is None else _configured(args)
-    options: dict[str, Any] = {
-        field.name: field.default if given[field.name] is None else given[field.name]
-        for field in fields(Solver)
-        if field.init
-    }
-    solver = Solver(**options)
+    solver = Solver.from_dict(vars(args) if args.config is None else _configured(args))
     failures: list[str] = []
     if args.input is None:
         _write(_one(args, solver), args.output)
     elif args.output is None or is_stream(args.output):
         _write(_many(args, solver, failures), args.output)
     else:
-        settings = _settings(options, as_json=args.json)
+        settings = _settings(solver, args)
         with ShardedFile(
-            args.output, settings, defaults={"n": DEFAULT_N}, overwrite=args.overwrite, keeps_settings=False
+            args.output, settings, defaults={**DEFAULTS, "n": DEFAULT_N}, overwrite=args.overwrite, keeps_settings=False
         ) as output:
             lines = list(_many(args, solver, failures, output.shards))
             name = args.output if args.json else args.output.with_suffix(".txt")
@@ -91,7 +84,7 @@ def _configured(args: argparse.Namespace) -> dict[str, Any]:
     from quorum.server.settings import load_settings
 
     settings = load_settings(args.config, {}, ["open_to_all=true", *setting_overrides(args)])  # nothing listens here
-    return {name: attrgetter(setting)(settings) for name, setting in SETTINGS.items()}
+    return settings.solver_options()
 
 
 def _began_as_text(args: argparse.Namespace) -> bool:
@@ -113,20 +106,30 @@ def _write(lines: Iterable[str], output: Path | None) -> None:
         write_table(lines, file, name=output)
 
 
-def _settings(options: dict[str, Any], *, as_json: bool) -> dict[str, Any]:
+def _settings(solver: "Solver", args: argparse.Namespace) -> dict[str, Any]:
     """What decides the answers and their form. A run with other settings cannot be resumed."""
-    from quorum.api.solving import NO_EVALUATOR
-    from quorum.loading.models import model_digest
+    from quorum.loading.models import engine_name, model_digest
     from quorum.models.prompts import SolutionPrompt
-    from quorum.models.remote.api_keys import recorded_name
+    from quorum.models.remote.api_keys import recorded_name, with_own_keys
+    from quorum.runs.shards import unfinished_settings
 
-    settings = {name: value for name, value in options.items() if name != "device"} | {"json": as_json}
+    settings = {**solver.as_dict(), "generator": solver.generator, "evaluator": solver.evaluator, "json": args.json}
+    del settings["device"]
     if settings["prompt"] is not None:
         settings["prompt"] = SolutionPrompt.from_name(settings["prompt"]).text  # a file may have changed
     settings["generator_files"] = model_digest(settings["generator"], "generator")
-    if settings["evaluator"] not in (None, NO_EVALUATOR):
+    if settings["evaluator"] not in (None, NONE):
         settings["evaluator_files"] = model_digest(settings["evaluator"], "evaluator")
-    return settings | {name: recorded_name(settings[name]) for name in ("generator", "evaluator") if settings[name]}
+    with_keys = dict(
+        zip(("generator", "evaluator"), with_own_keys(settings["generator"], settings["evaluator"]), strict=True)
+    )
+    before = unfinished_settings(args.output)
+    for kind in ("generator", "evaluator"):
+        if name := settings[kind]:
+            # A server may move, so its model's name counts. Runs up to version 0.3 recorded the URL.
+            is_server = "://" in name and before.get(kind) != recorded_name(name)
+            settings[kind] = engine_name(with_keys[kind], kind) if is_server else recorded_name(name)
+    return settings
 
 
 def _one(args: argparse.Namespace, solver: "Solver") -> Iterator[str]:
@@ -168,8 +171,10 @@ def _many(
             yield json.dumps({"id": row.id, "error": problem}) if args.json else inert(f"{row.id}\tfailed: {problem}")
             continue
         line, is_correct = found
-        verdicts.append(is_correct)
+        verdicts.append(None if row.expected_answer is None else bool(is_correct))
         yield line
+    if not verdicts and not failures:
+        raise InputError(f"{args.input}: there are no problems. Check the file name.")
     for note in solver.notes:
         print(inert(note), file=sys.stderr)
     num_graded = len(verdicts) - verdicts.count(None)
@@ -208,20 +213,27 @@ def _answer(solver: "Solver", row: "ProblemRow", *, as_json: bool, shards: "Shar
         raise
     except QuorumError as error:
         return error
-    is_correct = _is_correct(row, solution)
+    if solution.degraded:
+        print(
+            inert(f"warning: {row.id}: {' '.join(n for n in solution.notes if n not in solver.notes)}"), file=sys.stderr
+        )
+    is_correct = _is_correct(row, solution, solver)
     line = _record(row, solution, is_correct) if as_json else _line(row, solution, is_correct)
     if shards is not None:
         shards.write(shard, [json.dumps([line, is_correct])])
     return line, is_correct
 
 
-def _is_correct(row: "ProblemRow", solution: "Solution") -> bool | None:
+def _is_correct(row: "ProblemRow", solution: "Solution", solver: "Solver") -> bool | None:
     """Whether the answer is the expected one; None if there is no answer or none is expected."""
     from quorum.answers import is_correct
+    from quorum.programs.solutions import is_program, read_answer
 
     if row.expected_answer is None or solution.answer is None:
         return None
-    return is_correct(solution.answer, problem=row.problem, expected=row.expected_answer)
+    text = solution.solution or ""
+    answer = read_answer(text, solver.solutions, expected=row.expected_answer) if is_program(text) else solution.answer
+    return is_correct(answer, problem=row.problem, expected=row.expected_answer, policy=solver.policy)
 
 
 def _record(row: "ProblemRow", solution: "Solution", is_correct: bool | None) -> str:

@@ -1,74 +1,44 @@
 """The models of a server, loaded in its engine process."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from quorum.errors import explained_imports
+from quorum.loading.calibration import load_calibrations
+from quorum.loading.models import EMBEDDED, asked_model, asks_generator, is_remote
+from quorum.loading.solving import load_models, named_evaluator
 from quorum.models import Evaluator, Sampler
 from quorum.models.capabilities import asked_sampler
-from quorum.models.options import GeneratorOptions
 from quorum.server.engine import Models
+from quorum.solving.options import SolverOptions
 
 
 @dataclass(frozen=True)
 class NamedModels:
-    """Loads a generator and, if there is one, an evaluator.
-
-    Attributes:
-        generator, device: see `load_generator`.
-        evaluator: see `load_evaluator`; None for majority voting.
-        sampling: the generator's prompt and sampling parameters.
-        method: see `default_critic`.
-    """
+    """Loads the models of a `quorum.Solver` with the same arguments."""
 
     generator: str
     evaluator: str | None
-    device: str | None
-    sampling: GeneratorOptions
-    method: str | None = None
+    options: SolverOptions = field(default_factory=SolverOptions)
+
+    @property
+    def named_evaluator(self) -> str | None:
+        return named_evaluator(self.generator, self.evaluator, self.options.method)
 
     @explained_imports()
     def __call__(self) -> Models:
-        from quorum.loading.calibration import load_calibrations
-        from quorum.loading.generation import generation
-        from quorum.loading.methods import default_critic
-        from quorum.loading.models import (
-            check_option,
-            evaluator_notes,
-            is_remote,
-            load_evaluator,
-            load_generator,
-            notices,
-            precision_for,
-        )
-
-        precision = self.sampling.precision
-        check_option("--precision", precision, self.generator, self.evaluator)
-        asked = generation(self.generator, self.sampling)
-        sampler = load_generator(
-            self.generator,
-            device=self.device,
-            precision=precision_for(self.generator, precision),
-            chat=self.sampling.chat,
-        )
-        evaluator = default_critic(self.method, sampler)
-        if self.evaluator is not None:
-            evaluator = load_evaluator(
-                self.evaluator,
-                device=self.device,
-                precision=precision_for(self.evaluator, precision),
-                generator=sampler,
-            )
+        loaded = load_models(self.generator, self.evaluator, self.options, command="serve")
+        sampler, evaluator, name = loaded.generator, loaded.evaluator, self.named_evaluator
         return Models(
             sampler=sampler,
-            params=asked.params,
-            prompt=asked.prompt,
+            params=loaded.generation.params,
+            prompt=loaded.generation.prompt,
             evaluator=evaluator,
-            calibrations=load_calibrations(self.evaluator),
-            notices=(*notices(self.generator, self.evaluator, command="serve"), *evaluator_notes(evaluator)),
+            calibrations=load_calibrations(name),
+            notices=loaded.notes,
             shares_batches=not is_remote(self.generator),
-            evaluator_is_remote=self.evaluator is not None and is_remote(self.evaluator),
+            evaluator_is_remote=name is not None and is_remote(name),
             before_sampling=_before_passes(sampler),
             before_scoring=_before_passes(asked_sampler(evaluator) or evaluator),
         )
@@ -76,10 +46,8 @@ class NamedModels:
     @property
     def modules(self) -> tuple[str, ...]:
         """Modules that are slow to import, for the process that engines are forked from."""
-        from quorum.loading.models import EMBEDDED, asked_model, asks_generator, is_remote
-
-        modules = {"quorum.loading.models"}
-        for name in filter(None, (self.generator, self.evaluator)):
+        modules = {"quorum.loading.serving"}
+        for name in filter(None, (self.generator, self.named_evaluator)):
             if asks_generator(name):
                 modules.add("quorum.evaluator.generative.methods")
             if asked_model(name) == EMBEDDED:

@@ -2,7 +2,7 @@
 
 import importlib.util
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, partial
 from typing import Any, TypeVar, cast
@@ -10,9 +10,10 @@ from typing import Any, TypeVar, cast
 from quorum.errors import QuorumError
 from quorum.loading.models import EMBEDDED, asked_model, is_model, is_remote, load_evaluator, load_generator
 from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
+from quorum.models.adapter import EvaluatorAdapter, Result
+from quorum.models.capabilities import for_request
 from quorum.models.names import COMPARE, NUM_VERDICTS, VERDICTS
 from quorum.models.options import Precision
-from quorum.models.protocols import CheckingEvaluator
 from quorum.models.remote.sample_tasks import Draw, DrawsInTasks
 from quorum.models.vllm_names import vllm_name
 from quorum.runs.gpus import visible_gpus
@@ -51,7 +52,7 @@ class WorkerGenerator:
 
 
 @dataclass(frozen=True, slots=True)
-class WorkerEvaluator:
+class WorkerEvaluator(EvaluatorAdapter):
     """An evaluator that each worker loads, and keeps.
 
     Attributes:
@@ -71,8 +72,12 @@ class WorkerEvaluator:
         """Unknown outside the workers."""
         return 0
 
-    def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
-        return _evaluator(self).score(problem, solutions)
+    def run(self, call: Callable[[Evaluator], Iterable[Result]]) -> Iterator[Result]:
+        return iter(call(_evaluator(self)))
+
+    def for_request(self, sampler: Sampler | None = None) -> Evaluator:
+        """Loads the model, so only workers call it."""
+        return for_request(_evaluator(self), sampler)
 
     @property
     def num_checks(self) -> int:
@@ -81,11 +86,6 @@ class WorkerEvaluator:
     @property
     def scores_alone(self) -> bool:
         return not self.model.startswith(COMPARE)
-
-    def check_problems(
-        self, problems: Sequence[tuple[str, Sequence[tuple[str, int]]]]
-    ) -> Iterator[tuple[int, list[float | None]]]:
-        return cast(CheckingEvaluator, _evaluator(self)).check_problems(problems)
 
 
 def worker_pool(workers: int, *, model: str | None, device: str | None) -> Pool:

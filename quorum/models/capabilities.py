@@ -13,6 +13,8 @@ from quorum.models.protocols import CheckingEvaluator, Critique, Evaluator, Samp
 if TYPE_CHECKING:
     from quorum.models.remote.sample_tasks import DrawsInTasks
 
+ATTRIBUTES = ("scores_alone", "num_checks", "note", "min_score")  # `EvaluatorAdapter` has the optional methods
+
 
 def scores_alone(evaluator: object) -> bool:
     """Whether a solution gets the same score whatever it is scored with. By default, it does."""
@@ -22,6 +24,11 @@ def scores_alone(evaluator: object) -> bool:
 def num_checks(evaluator: object) -> int:
     """Of how many checks a score is the mean. With more than one, the evaluator is a `CheckingEvaluator`."""
     return int(getattr(evaluator, "num_checks", 1))
+
+
+def min_score(evaluator: object) -> float:
+    """The score below which a solution has failed the evaluator's check. By default, none fails."""
+    return float(getattr(evaluator, "min_score", 0.0))
 
 
 def check_solutions(evaluator: object, problem: str, checks: Sequence[tuple[str, int]]) -> list[float | None]:

@@ -12,10 +12,11 @@ from queue import Empty, SimpleQueue
 from typing import Any, TypeVar
 
 from quorum.errors import InputError
+from quorum.models.caller import check_caller
 from quorum.models.protocols import Completion, ErrorReply, Request, SamplingParams
 from quorum.models.remote.draw import ServerDraw, Shared
 from quorum.models.remote.errors import RateLimited, RequestRejected, translated
-from quorum.models.remote.event_loop import check_caller, run, run_all, submit
+from quorum.models.remote.event_loop import run, run_all, submit
 from quorum.models.remote.model_server import ModelServer
 from quorum.models.remote.notices import sample_notes
 from quorum.models.remote.pool import ServerPool
@@ -87,6 +88,7 @@ class OpenAIEngine:
                 models are paid for.
         """
         is_greedy = params.temperature == 0
+        is_judge = params.num_alternatives > 1  # equal verdicts are no sign of a cache
         asked = [replace(one, seeds=one.seeds[:1]) if is_greedy and one.slots is None else one for one in requests]
         arrived: list[list[Completion]] = [[] for _ in requests]
         with contextlib.closing(in_tasks(self, asked, params)) as completions:
@@ -94,7 +96,7 @@ class OpenAIEngine:
                 number = completion.request
                 arrived[number].append(completion)
                 if len(arrived[number]) == len(asked[number].seeds):
-                    for note in sample_notes(arrived[number], params.temperature):
+                    for note in sample_notes(arrived[number], 0 if is_judge else params.temperature):
                         self._shared.say_once(note)
                     arrived[number].clear()
                 yield completion

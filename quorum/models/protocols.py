@@ -8,6 +8,7 @@ from quorum.errors import InputError, QuorumError
 from quorum.models.slots import Slots
 
 FinishReason = Literal["stop", "length", "error", "cancelled"]
+TOKEN_LIMIT = "the token limit"
 MAX_TOKENS = 512  # of a plain text
 MAX_CHAT_TOKENS = 2048  # of a chat model that does not reason before it answers
 
@@ -108,11 +109,16 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class ToolCall:
-    """A function that a model wants to have called, as the server sent it. `arguments` is usually JSON."""
+    """A function that a model wants to have called, as the server sent it. `arguments` is usually JSON.
+
+    Attributes:
+        extra_content: Gemini's signature, which has to go back with the call.
+    """
 
     id: str
     name: str
     arguments: str
+    extra_content: Mapping[str, Any] | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +149,7 @@ class Completion:
         message: as the server sent it, if the request offered tools.
         turns: if the model ran Python, its messages and the outputs in OpenAI's format; `text` shows them as blocks.
         num_reread_tokens: tokens of the prompts of all turns after the first.
+        limit: what it has reached if `finish_reason` is "length".
     """
 
     request: int
@@ -165,6 +172,7 @@ class Completion:
     message: Mapping[str, Any] | None = field(default=None, compare=False)
     turns: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
     num_reread_tokens: int = 0
+    limit: str = TOKEN_LIMIT
 
 
 @dataclass(frozen=True, slots=True)

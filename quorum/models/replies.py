@@ -1,7 +1,7 @@
 """The text that a model learns to write: its reasoning and its solution, in the form of its own chat template."""
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorum.answers.extract import final_marker, split_thinking
@@ -108,3 +108,8 @@ def _rendered(tokenizer: Any, messages: list[dict[str, Any]], *, is_prompt: bool
     except Exception as error:  # templates are programs and can raise anything
         raise InputError(f"the model's chat template rejects the messages: {error}. Correct the rows.") from error
     return text
+
+
+def provider_fields(message: Mapping[str, Any]) -> dict[str, Any]:
+    """The reasoning and signatures of a message, which providers demand back after its tool calls."""
+    return {name: message[name] for name in (*REASONING_KEYS, "reasoning_details") if message.get(name)}

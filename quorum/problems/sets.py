@@ -154,6 +154,8 @@ def _any(record: ProblemRecord) -> ProblemFields:
     columns = list(filled_columns(record))
     found = {field: column_named(NAMES[field], columns) for field in ("problem", "expected_answer", "id")}
     if found["problem"] is None:
+        if (empty := column_named(NAMES["problem"], list(record))) is not None:
+            raise ValueError(f"`{empty}` is empty. Fill in the question, or delete the row")
         fields = shown_keys(record) or "no fields"
         raise ValueError(
             f"no question under any of the names {', '.join(NAMES['problem'])}; got {fields}. To name another "

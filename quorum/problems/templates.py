@@ -4,11 +4,12 @@ from typing import Any
 
 PLACEHOLDER = "{problem}"
 PYTHON = "python"
+TOOL_NAME = "run_python"  # OpenAI reserves the name `python`
 PYTHON_HINT = " To calculate, write code that prints the result in a ```python block. You will then see its output."
 PYTHON_TOOL: dict[str, Any] = {
     "type": "function",
     "function": {
-        "name": PYTHON,
+        "name": TOOL_NAME,
         "description": "Run Python code in a notebook that keeps its variables. You get what it prints and its last "
         "expression. It has sympy, numpy and mpmath, no network, and 10 seconds per call.",
         "parameters": {"type": "object", "properties": {"code": {"type": "string"}}, "required": ["code"]},

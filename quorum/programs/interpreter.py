@@ -15,6 +15,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.errors import QuorumError
+from quorum.programs.fair_semaphore import FairSemaphore
 from quorum.programs.sandbox import start_notebook
 from quorum.runs.pool import num_workers
 
@@ -40,13 +41,14 @@ class Interpreters:
     def __init__(self, memory_bytes: int | None = None, *, call_s: float = CALL_S) -> None:
         self.call_s, self.idle_bytes = call_s, (memory_bytes or _memory_bytes()) // 4
         self.num_seats = min(max(self.idle_bytes // IDLE_BYTES, MIN_SEATS), MAX_SEATS)
-        self.running = asyncio.Semaphore(max(1, min(num_workers(), self.idle_bytes // MEMORY_BYTES)))
-        self._seats, self._reserving = asyncio.Semaphore(self.num_seats), asyncio.Lock()
+        self.running = FairSemaphore(max(1, min(num_workers(), self.idle_bytes // MEMORY_BYTES)))
+        self._seats, self._reserving = asyncio.Semaphore(self.num_seats), FairSemaphore(1)
         self.open: set[Interpreter] = set()
 
     async def reserve(self, interpreters: Sequence["Interpreter"]) -> None:
         """Wait for a seat for each, at most `num_seats`. Close them afterwards, also if this is cancelled."""
-        async with self._reserving:  # two callers that each got half of their seats would wait forever
+        # One at a time, since two callers that each got half of their seats would wait forever.
+        async with self._reserving.place(interpreters[0].caller):
             for interpreter in interpreters:
                 await self._seats.acquire()
                 self.open.add(interpreter)
@@ -67,11 +69,12 @@ class Interpreter:
     """The interpreter of one sample. Its process starts with the first call.
 
     Attributes:
+        caller: whom it works for. Callers take turns.
         idle_bytes: its memory between calls; 0 during one.
     """
 
-    def __init__(self, shared: Interpreters, seed: int) -> None:
-        self._shared, self._seed = shared, seed
+    def __init__(self, shared: Interpreters, seed: int, *, caller: object = None) -> None:
+        self._shared, self._seed, self.caller = shared, seed, caller
         self._process: _Process | None = None
         self._notes: list[str] = []
         self.idle_bytes = 0
@@ -82,7 +85,7 @@ class Interpreter:
         Raises:
             QuorumError: the sandbox cannot start.
         """
-        async with self._shared.running:
+        async with self._shared.running.place(self.caller):
             self.idle_bytes, output = 0, ""
             self._process = process = self._process or _Process()
             await process.connect(self._seed)

@@ -48,8 +48,8 @@ def read_answer(
         text: the solution.
         solutions: what its author writes; None recognizes programs by their text.
         problem, last_number: for words; see `extract_answer`.
-        expected: a program's answer gets this text if both are the same number; see `answer_for`. For words, it tells
-            the form of the answer; see `read_sample`.
+        expected: a program's answer gets this text if both are the same number; see `answer_for`. Words are read
+            without it, so that it cannot change a vote.
     """
     return read_solution(text, solutions, problem=problem, expected=expected, last_number=last_number).answer
 
@@ -64,17 +64,18 @@ def read_solution(
     reasoning: str | None = None,
     last_number: bool = True,
     policy: Policy = Policy(),
+    as_written: bool = False,
 ) -> Reading:
     """Like `read_answer`, with what is known about how the sample ended; see `quorum.answers.read_sample`."""
     if solutions == "words" or (solutions is None and not is_program(text)):
         return read_sample(
             text,
             problem=problem,
-            expected=expected,
             finish_reason=finish_reason,
             reasoning=reasoning,
             last_number=last_number,
             policy=policy,
+            as_written=as_written,
         )
     execution = execute(program_in(text))
     if expected is None:

@@ -1,14 +1,20 @@
-"""A question that comes from a chat, whose samples may call tools or write JSON."""
+"""A question that comes from a chat, whose samples may call tools, write JSON or reply in words."""
 
-import json
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from quorum.answers import Reading, extract_answer
+from quorum.answers.keys import canonical
+from quorum.answers.policy import Policy
 from quorum.models import Completion
+from quorum.solving.conclusions import answer_field, fields_in, parse_json, short_fields, spelled
 from quorum.types import Candidate
 
 NO_CALL = "no tool call"  # the vote of a reply in words without a final answer, against those that call a tool
+MIN_IN_WORDS = 0.7  # with this share of replies without a number, a number in another one is no answer
+MAX_SHORT_REPLY = 200  # characters of a reply that votes by its text
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -17,50 +23,105 @@ class Conversation:
 
     Attributes:
         messages: in OpenAI's format; a model server gets them instead of the prompt. Empty uses the prompt.
-        has_tools: samples that call tools vote by the names and arguments of their calls, in any order.
-        wants_json: the others vote by their JSON value, not by their final answer.
+        wants_json: a reply that calls no tool votes only if it is JSON.
     """
 
     messages: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
-    has_tools: bool = False
     wants_json: bool = False
+
+
+class ChatVote:
+    """Decides what the replies to one chat vote for.
+
+    Args:
+        readings: of the samples, by index. They are changed along with the votes.
+    """
+
+    def __init__(self, chat: Conversation, readings: dict[int, Reading], policy: Policy) -> None:
+        self._chat, self._readings, self._policy = chat, readings, policy
+        self._spellings: dict[str, Any] = {}  # the first of all equivalent values, by their key
+        self._tools: dict[int, tuple[str, ...]] = {}  # that each whole reply calls
+        self._in_words: set[int] = set()  # whole replies without an answer
 
     def with_vote(self, candidate: Candidate, completion: Completion) -> Candidate:
         """The candidate with what it votes for as its answer. A broken or cut-off call or value does not vote."""
-        if completion.tool_calls or self.wants_json:
-            vote = _calls(completion) if completion.tool_calls else _canonical(completion.text)
-            is_whole = completion.finish_reason == "stop"
-            text = completion.text or vote or ""  # for the evaluator and the history
-            return replace(candidate, answer=vote if is_whole else None, generation=text, is_literal=True)
-        if self.has_tools and candidate.answer is None and completion.finish_reason == "stop" and completion.text:
-            return replace(candidate, answer=NO_CALL, is_literal=True)
-        return candidate
+        is_structured = bool(completion.tool_calls) or self._chat.wants_json
+        silent = _voting(candidate, None) if is_structured else candidate
+        if completion.finish_reason != "stop" or not (is_structured or completion.text.strip()):
+            return silent
+        try:
+            voter = self._structured(candidate, completion) if is_structured else self._written(candidate)
+        except (ValueError, RecursionError):
+            return silent
+        self._tools[candidate.sample] = tuple(sorted(call.name for call in completion.tool_calls))
+        return voter
 
+    def settled(self, candidates: Sequence[Candidate]) -> list[Candidate]:
+        """The votes once all replies are there."""
+        if not any(self._tools.values()):
+            return self._without_strays(candidates)
+        return self._by_tools_first([_voting(c, NO_CALL) if c.sample in self._in_words else c for c in candidates])
 
-def without_unopposed(candidates: Sequence[Candidate]) -> list[Candidate]:
-    """Take back the votes against calling a tool if no sample calls one."""
-    if any(c.is_literal and c.answer not in (None, NO_CALL) for c in candidates):
-        return list(candidates)
-    return [replace(c, answer=None) if c.is_literal else c for c in candidates]
+    def _structured(self, candidate: Candidate, completion: Completion) -> Candidate:
+        if not completion.tool_calls:
+            return _voting(candidate, self._conclusion(parse_json(completion.text)))
+        calls = [(call.name, parse_json(call.arguments.strip() or "{}")) for call in completion.tool_calls]
+        vote = "; ".join(sorted(f"{name}({self._conclusion(value) or spelled(value)})" for name, value in calls))
+        text = completion.text or "; ".join(sorted(f"{name}({spelled(value)})" for name, value in calls))
+        return replace(_voting(candidate, vote), generation=text)  # for the evaluator and the history
 
+    def _written(self, candidate: Candidate) -> Candidate:
+        if fields := fields_in(candidate.generation):
+            if (found := answer_field(fields)) is None or not isinstance(found[1], str | int | float):
+                return _voting(candidate, self._conclusion(fields))
+            reading = self._readings[candidate.sample] = Reading(_answer(found[1]), is_marked=True)
+            return replace(candidate, answer=reading.answer)
+        if candidate.answer is not None:
+            return candidate
+        self._in_words.add(candidate.sample)
+        text = " ".join(candidate.generation.split())
+        if len(text) > MAX_SHORT_REPLY:
+            return candidate
+        return _voting(candidate, self._spellings.setdefault("reply:" + text.casefold().strip(" .!*\"'`"), text))
 
-def _calls(completion: Completion) -> str | None:
-    calls = []
-    for call in completion.tool_calls:
-        if (arguments := _canonical(call.arguments.strip() or "{}")) is None:
+    def _conclusion(self, value: Any) -> str | None:
+        """The answer field, or else the short fields. None if the answer is empty."""
+        if (found := answer_field(value)) is None:
+            return spelled(short_fields(value))
+        name, given = found
+        if not isinstance(given, str | int | float):
+            return spelled({name: short_fields(given)})
+        if (answer := _answer(given)) is None:
             return None
-        calls.append(f"{call.name}({arguments})")
-    return "; ".join(sorted(calls))
+        return spelled(self._spellings.setdefault(canonical(answer, self._policy).key, {name: given}))
+
+    def _without_strays(self, candidates: Sequence[Candidate]) -> list[Candidate]:
+        """A text that no other reply repeats is no vote. Nor is an unmarked number, if most replies have none."""
+        counts = Counter(c.answer for c in candidates)
+        are_words = len(self._in_words) >= MIN_IN_WORDS * len(self._tools)
+
+        def settled(c: Candidate) -> Candidate:
+            if c.sample in self._in_words:
+                return replace(c, answer=None, is_literal=False) if counts[c.answer] == 1 else c
+            return _voting(c, None) if are_words and not (c.is_literal or self._readings[c.sample].is_marked) else c
+
+        return list(map(settled, candidates))
+
+    def _by_tools_first(self, candidates: Sequence[Candidate]) -> list[Candidate]:
+        """Replies that call other tools than most do, or none, lose their votes if they could win."""
+        sizes = Counter(self._tools.values())
+        leading = {sample for sample, tools in self._tools.items() if sizes[tools] == max(sizes.values())}
+        votes = Counter(c.answer for c in candidates if c.sample in leading)
+        if max(votes.values()) > sum(c.answer is not None and c.sample not in leading for c in candidates):
+            return list(candidates)
+        return [c if c.sample in leading else _voting(c, None) for c in candidates]
 
 
-def _canonical(text: str) -> str | None:
-    """One spelling for each JSON value: keys are sorted, and 2.0 is 2. None if the text is not JSON."""
-    try:
-        return json.dumps(json.loads(text, parse_float=_number), sort_keys=True, ensure_ascii=False, allow_nan=False)
-    except (ValueError, RecursionError):
-        return None
+def _voting(candidate: Candidate, vote: str | None) -> Candidate:
+    return replace(candidate, answer=vote, is_literal=True)
 
 
-def _number(text: str) -> float:
-    number = float(text)
-    return int(number) if number.is_integer() else number
+def _answer(value: str | float) -> str | None:
+    """The answer in a field, which may be a sentence or a box."""
+    text = str(value).strip()
+    return extract_answer(f"<answer>{text}</answer>", last_number=False) or text or None

@@ -34,9 +34,13 @@ def choice_notes(choice: Choice, *, has_evaluator: bool) -> list[str]:
         notes.append("There is no evaluator, so the majority vote chose the answer.")
     if choice.winner is not None and choice.is_tied:
         notes.append("Another answer ranked equally, so one was chosen at random.")
-    if num_cut_off := sum(candidate.is_cut_off for candidate in choice.candidates):
-        notes.append(f"{num_cut_off} of {len(choice.candidates)} samples reached the token limit.")
     return notes
+
+
+def limit_notes(choice: Choice, sampling: Sampling) -> list[str]:
+    """How many samples were cut off, for each cause."""
+    causes = Counter(sampling.completions[c.sample].limit for c in choice.candidates if c.is_cut_off)
+    return [f"{number} of {len(choice.candidates)} samples reached {cause}." for cause, number in causes.items()]
 
 
 def round_notes(rounds: Rounds, choice: Choice, sampling: Sampling) -> list[str]:

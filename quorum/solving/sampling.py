@@ -1,6 +1,7 @@
 """Draw the samples of one problem: all at once, or until a stopping rule is met."""
 
 from collections.abc import Callable, Generator, Iterator, Sequence
+from concurrent.futures import CancelledError
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -8,6 +9,7 @@ from typing import Any
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError
 from quorum.models import Completion, Request, Sampler, SamplingParams
+from quorum.models.caller import cancelled
 from quorum.models.slots import Slots
 from quorum.reranking.candidates import answer_labels
 from quorum.reranking.scoring import CachedScorer
@@ -95,7 +97,7 @@ class Sampling:
                     yield SamplesStarted((num_started,))
                     num_started += 1
             if slots.is_cancelled and self.stopped is None:
-                self.error = QuorumError("they were cancelled.")
+                self.error = cancelled("they")
         finally:
             slots.cancel()
             arriving.close()
@@ -137,6 +139,8 @@ class Sampling:
             raise
         except QuorumError as error:
             self.error = error
+        except CancelledError:
+            self.error = cancelled("they")
 
     def _keep(self, completion: Completion, **origin: Any) -> SampleDrawn:
         self.completions[completion.sample] = completion

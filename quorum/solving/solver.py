@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
 from time import perf_counter
+from typing import Any, Self
 from weakref import WeakSet
 
 from quorum.answers import Reading
@@ -31,12 +32,13 @@ from quorum.reranking.choose import Choice, choose_answer
 from quorum.reranking.clusters import Order, largest_clusters
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.scoring import CachedScorer
-from quorum.reranking.stopping.rules import StopRule
+from quorum.reranking.stopping.rules import LIVE_RULES, StopRule, parse_rule
 from quorum.reranking.strategies import VOTE
 from quorum.seeds import sample_seed
-from quorum.solving.conversation import Conversation, without_unopposed
+from quorum.solving.conversation import ChatVote, Conversation
 from quorum.solving.events import Event, SamplesClustered, SampleScored, Solved
-from quorum.solving.notes import choice_notes, failure_notes, first_error, model_notes, round_notes
+from quorum.solving.notes import choice_notes, failure_notes, first_error, limit_notes, model_notes, round_notes
+from quorum.solving.options import NONE, SolverOptions, shared_options
 from quorum.solving.result import SolvedProblem, Timings, Usage
 from quorum.solving.sampling import OnlineVote, Sampling
 from quorum.types import Candidate, Problem
@@ -52,7 +54,7 @@ class SolveOptions(SelectorOptions):
         prompt: the generator's prompt.
         seed: of the run. With the problem's id it determines the samples, as in `quorum sample`, and breaks ties, as
             in `quorum rerank`.
-        policy: which answers are equal.
+        policy, last_number: how answers are read and compared.
         stop: may end the sampling before `num_samples`. None draws all at once.
         notes: about the models, added to every result.
         conversation: if the question comes from a chat.
@@ -65,12 +67,23 @@ class SolveOptions(SelectorOptions):
     prompt: SolutionPrompt = DEFAULT_PROMPT
     seed: int = 0
     policy: Policy = Policy()
+    last_number: bool = True
     stop: StopRule | None = None
     notes: tuple[str, ...] = ()
     conversation: Conversation | None = None
     run_code: bool = False
     method: str | None = None
     rounds: int | None = None
+
+    @classmethod
+    def of(cls, options: SolverOptions, **of_models: Any) -> Self:
+        """The user's options, which have an `n`, with the `params`, `prompt`, `calibrations` and `notes` of models."""
+        given: dict[str, Any] = {**shared_options(options, cls), "num_samples": options.n, "stop": stop_rule(options)}
+        return cls(**given | of_models)
+
+
+def stop_rule(options: SolverOptions) -> StopRule | None:
+    return None if options.stop in (None, NONE) else parse_rule(str(options.stop), among=LIVE_RULES)
 
 
 class ProblemSolver:
@@ -142,7 +155,9 @@ class ProblemSolver:
         request = options.prompt.request(problem.text, seeds)
         request = replace(request, on_text=on_text, api_messages=chat.messages if chat else ())
         readings: dict[int, Reading] = {}
-        sampling = Sampling(self._writer, request, options.params, partial(self._candidate, problem, readings))
+        chat_vote = None if chat is None else ChatVote(chat, readings, options.policy)
+        read = partial(self._candidate, problem.text, readings, chat_vote)
+        sampling = Sampling(self._writer, request, options.params, read)
         vote = None if options.stop is None else self._online_vote(options.stop, problem.text, scorer, order)
         if vote is None:
             yield from sampling.all_at_once()
@@ -153,7 +168,8 @@ class ProblemSolver:
             yield from sampling.in_slots(vote, slots)
         else:
             yield from sampling.in_batches(vote)
-        drawn = without_unopposed(list(sampling.candidates.values()))
+        drawn = list(sampling.candidates.values())
+        drawn = drawn if chat_vote is None else chat_vote.settled(drawn)
         if all(candidate.has_failed for candidate in drawn):
             all_failed = f"{self._sampler.name}: all {options.num_samples} samples failed"
             raise sampling.error or QuorumError(all_failed + first_error(sampling))
@@ -231,6 +247,7 @@ class ProblemSolver:
             degraded=bool(failures),
             notes=_distinct(
                 *choice_notes(choice, has_evaluator=self._evaluator is not None),
+                *limit_notes(choice, sampling),
                 *round_notes(self._rounds, choice, sampling),
                 *model_notes(choice.candidates),
                 *failures,
@@ -256,7 +273,10 @@ class ProblemSolver:
     def _server_notes(self, sampling: Sampling) -> list[str]:
         if not isinstance(self._sampler, DrawsInTasks):
             return []
-        return sample_notes(list(sampling.completions.values()), self._options.params.temperature)
+        drawn, temperature = list(sampling.completions.values()), self._options.params.temperature
+        is_refused = any("temperature" in completion.provenance for completion in drawn)
+        refusal = [f"The model server refused the temperature {temperature:g}, and used its own."] if is_refused else []
+        return [*refusal, *sample_notes(drawn, temperature)]
 
     @property
     def _models(self) -> dict[str, str | None]:
@@ -286,12 +306,14 @@ class ProblemSolver:
             models=self._models,
         )
 
-    def _candidate(self, problem: Problem, readings: dict[int, Reading], completion: Completion) -> Candidate:
+    def _candidate(
+        self, question: str, readings: dict[int, Reading], chat_vote: ChatVote | None, completion: Completion
+    ) -> Candidate:
         reading = readings[completion.sample] = read_solution(
             completion.text,
             self._options.prompt.solutions,
-            problem=problem.text,
-            expected=problem.expected_answer,
+            problem=question,
+            last_number=self._options.last_number,
             finish_reason=completion.finish_reason,
             reasoning=completion.reasoning,
             policy=self._options.policy,
@@ -308,8 +330,7 @@ class ProblemSolver:
             is_cut_off=completion.finish_reason == "length",
             has_failed=completion.finish_reason == "error",
         )
-        chat = self._options.conversation
-        return candidate if chat is None else chat.with_vote(candidate, completion)
+        return candidate if chat_vote is None else chat_vote.with_vote(candidate, completion)
 
 
 def why_declined(sampler: Sampler, question: str) -> str | None:

@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from quorum.errors import QuorumError
+from quorum.models.model_folder import content_digest
+from quorum.reranking.batch.paid_calls import PaidCalls
 from quorum.reranking.batch.rows import (
     RerankOptions,
     RerankSummary,
@@ -18,13 +20,14 @@ from quorum.reranking.batch.rows import (
     validate_options,
 )
 from quorum.runs.batches import Backend
-from quorum.runs.resuming import read_record
-from quorum.runs.shards import MANIFEST, ShardedFile, Shards
+from quorum.runs.resuming import json_hash, read_record, write_record
+from quorum.runs.shards import MANIFEST, SETTINGS, ShardedFile, Shards
 from quorum.samples import ReadCounts, ReadOptions
 from quorum.samples.buckets import Buckets, Placed, merged, read_bucket, read_first, spread_rows
 from quorum.samples.output import write_table
 from quorum.samples.read import distinct_rows
 from quorum.samples.write import UNFINISHED, atomic_file
+from quorum.terminal import say
 
 MODEL_BUCKETS = 128  # at least, if a model scores the rows, so that an interruption loses little
 
@@ -70,6 +73,9 @@ def rerank_file(
         all_settings = {**settings, **asdict(replace(options, evaluator=None, calibrations=None))}
         all_settings["reranker"] = None if options.reranker is None else options.reranker.as_record()
         defaults = {**asdict(RerankOptions()), "options": asdict(ReadOptions())}
+        if not overwrite and (finished := _finished(output, all_settings)) is not None:
+            say(f"{output}: already complete. Use --overwrite to ask the evaluator again.")
+            return finished
         with (
             backend as run,
             ShardedFile(output, all_settings, defaults=defaults, overwrite=overwrite, keeps_settings=False) as file,
@@ -79,13 +85,31 @@ def rerank_file(
             folder = file.shards.folder
             buckets = spread_rows(placed, sources, folder, options=read_options, counts=counts, fewest=fewest)
             first.clear()
-            return _rerank_buckets(file, output, buckets, options, read_options, run)
+            summary = _rerank_buckets(file, output, buckets, options, read_options, run)
+        if summary.num_scored and options.evaluator is not None:
+            record = {"run": _run_hash(output, all_settings), "summary": asdict(summary)}
+            write_record(output.with_name(output.name + SETTINGS), record)
+        return summary
     with atomic_file(output) as lines:
         distinct = distinct_rows(first, options=read_options, counts=counts)
         summary, selected = select_answers(distinct, options, workers=workers)
         check_outcome(options, summary)
         write_table(selected, lines, name=output)
     return replace(summary, counts=counts)
+
+
+def _finished(output: Path, settings: Mapping[str, Any]) -> RerankSummary | None:
+    """The summary of the run with a model that has written this very output, if it had the same settings."""
+    record = read_record(output.with_name(output.name + SETTINGS)) if output.is_file() else None
+    return _summary(record["summary"]) if record and record.get("run") == _run_hash(output, settings) else None
+
+
+def _run_hash(output: Path, settings: Mapping[str, Any]) -> str:
+    return json_hash([settings, content_digest(output)])
+
+
+def _summary(fields: Mapping[str, Any]) -> RerankSummary:
+    return RerankSummary(**{**fields, "counts": ReadCounts(**fields["counts"])})
 
 
 def _resumed(options: RerankOptions, output: Path) -> RerankOptions:
@@ -131,7 +155,8 @@ class RerankBucket:
             rows = (row.model_copy(update={"temperature": None}) for row in rows)
         summary, lines = RerankSummary(), list[str]()
         if task.path.stat().st_size:
-            summary, lines = select_answers(rows, self.options, workers=1)
+            paid = None if self.options.evaluator is None else PaidCalls(self.shards.journal(task.path.name).path)
+            summary, lines = select_answers(rows, self.options, workers=1, paid=paid)
         selected = [f"{number} {line}" for number, line in zip(numbers.values(), lines, strict=True)]
         self.shards.write(task.shard, [json.dumps(asdict(replace(summary, counts=counts))), *selected])
 
@@ -141,7 +166,7 @@ class RerankBucket:
             with (self.shards.folder / task.shard).open("rb") as shard:
                 fields = json.loads(shard.readline())
             fields["caveats"]  # missing in an earlier version's
-            return RerankSummary(**{**fields, "counts": ReadCounts(**fields["counts"])})
+            return _summary(fields)
         except (FileNotFoundError, ValueError, KeyError, TypeError):
             return None
 

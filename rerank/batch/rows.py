@@ -13,6 +13,7 @@ from quorum.models import Evaluator
 from quorum.models.capabilities import for_request
 from quorum.programs.solutions import with_values
 from quorum.reranking.batch.confidences import STALE, StoredConfidences, file_caveat, has_confidence
+from quorum.reranking.batch.paid_calls import PaidCalls
 from quorum.reranking.candidates import without_guesses
 from quorum.reranking.choose import Choice, choose_answer
 from quorum.reranking.display.names import chosen_by
@@ -75,6 +76,8 @@ class RerankSummary:
         num_calibrated: answers with a calibrated confidence, given or not.
         caveats: problems by the reason why their confidence is not calibrated.
         num_calls, num_saved: calls of the evaluator that a scoring rule made, and those that `all` would have added.
+        num_scored, num_unscored: problems that the evaluator gave a score for, and those that it failed on.
+        failure: what went wrong with the first of those.
     """
 
     counts: ReadCounts = field(default_factory=ReadCounts)
@@ -92,11 +95,15 @@ class RerankSummary:
     caveats: Mapping[str, int] = field(default_factory=dict)
     num_calls: int = 0
     num_saved: int = 0
+    num_scored: int = 0
+    num_unscored: int = 0
+    failure: str = ""
 
 
 def total(summaries: Sequence[RerankSummary], counts: ReadCounts) -> RerankSummary:
     """The summary of all parts together."""
     sums: dict[str, Any] = {"counts": counts, "has_scores": any(summary.has_scores for summary in summaries)}
+    sums["failure"] = next((summary.failure for summary in summaries if summary.failure), "")
     for name in (item.name for item in fields(RerankSummary) if item.name not in sums):
         values = [getattr(summary, name) for summary in summaries]
         sums[name] = dict(sum(map(Counter, values), Counter())) if name in ("num_chosen", "caveats") else sum(values)
@@ -104,7 +111,7 @@ def total(summaries: Sequence[RerankSummary], counts: ReadCounts) -> RerankSumma
 
 
 def select_answers(
-    rows: Iterable[Row], options: RerankOptions, *, workers: int | None
+    rows: Iterable[Row], options: RerankOptions, *, workers: int | None, paid: PaidCalls | None = None
 ) -> tuple[RerankSummary, list[str]]:
     """Select an answer for each problem.
 
@@ -120,7 +127,13 @@ def select_answers(
     all_greedy = any(greedy is not None for greedy in graded.greedy)
     places = {problem_id: place for place, problem_id in enumerate(stored)}
     problems = sorted(graded.problems, key=lambda problem: places[problem.problem.id])
-    choices = [_choose(problem, stored[problem.problem.id], options) for problem in problems]
+    choices, failures = list[Choice](), list[str]()
+    for problem in problems:
+        evaluator = options.scorer and (for_request if paid is None else paid.keeping)(options.scorer)
+        scorer = None if evaluator is None else CachedScorer(evaluator, problem.problem.text)
+        choices.append(_choose(problem, stored[problem.problem.id], options, scorer))
+        if scorer is not None and choices[-1].fell_back:
+            failures.append(scorer.note or "")
     selected = [_record(problem, choice, options) for problem, choice in zip(problems, choices, strict=True)]
     given = [choice for choice in choices if choice.reason is None]
     summary = RerankSummary(
@@ -138,6 +151,9 @@ def select_answers(
         caveats=dict(Counter(choice.caveat for choice in choices if choice.caveat and choice.winner)),
         num_calls=sum(choice.asked.num_calls for choice in choices if choice.asked),
         num_saved=sum(choice.asked.num_left for choice in choices if choice.asked),
+        num_scored=sum(any(score is not None for score in choice.new_scores.values()) for choice in choices),
+        num_unscored=len(failures),
+        failure=next(iter(failures), ""),
     )
     lines = (json.dumps(record, ensure_ascii=False, allow_nan=False) for record in selected)
     return summary, [line.encode("utf-8", "replace").decode() for line in lines]  # lone surrogates are no UTF-8
@@ -206,7 +222,9 @@ def _mark_regraded(stored: Mapping[str, StoredConfidences | None], graded: Grade
             confidences.is_regraded = problem.label_of != before.label_of
 
 
-def _choose(problem: GradedProblem, stored: StoredConfidences | None, options: RerankOptions) -> Choice:
+def _choose(
+    problem: GradedProblem, stored: StoredConfidences | None, options: RerankOptions, scorer: CachedScorer | None
+) -> Choice:
     """A problem that lacks scores or a calibration does not stop the others; `check_outcome` judges all together."""
     samples = graded_set(problem, seed=options.seed)
     has_rounds = any(candidate.round for candidate in problem.candidates)
@@ -217,7 +235,6 @@ def _choose(problem: GradedProblem, stored: StoredConfidences | None, options: R
     has_scores = problem.has_scores or options.strategy is not None
     scoring = options.scoring if options.max_risk is None else ALL
     selector = make_selector(replace(options, max_risk=None, scoring=scoring), evaluator, has_scores=has_scores)
-    scorer = None if options.scorer is None else CachedScorer(for_request(options.scorer), samples.problem)
     choice = choose_answer(
         selector, samples, scorer=scorer, max_risk=options.max_risk, caveat=options.caveat, needs_solution=has_rounds
     )

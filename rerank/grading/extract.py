@@ -26,6 +26,7 @@ class _Unread(NamedTuple):
 
     text: str
     is_program: bool
+    problem: str
     expected: str | None
     finish_reason: str | None
     reasoning: str
@@ -96,11 +97,13 @@ def _read(solutions: Sequence[_Unread | None], *, policy: Policy, last_number: b
         else read_solution(
             solution.text,
             "programs" if solution.is_program else "words",
+            problem=solution.problem or None,
             expected=solution.expected,
             finish_reason=solution.finish_reason,
             reasoning=solution.reasoning,
             last_number=last_number,
             policy=policy,
+            as_written=True,
         )
         for solution in solutions
     ]
@@ -137,4 +140,6 @@ def _solution(row: Row) -> _Unread:
             f"answer in its text. {remedy}"
         )
     reasoning = reasoning_of(row)[-END_OF_REASONING:]
-    return _Unread(row.generation, language == "arithmetic", row.expected_answer, row.finish_reason, reasoning)
+    return _Unread(
+        row.generation, language == "arithmetic", row.problem, row.expected_answer, row.finish_reason, reasoning
+    )

@@ -32,10 +32,24 @@ PAGE_BYTES = 32 * 2**20  # solution texts kept for the report's page
 
 
 def group_answers(problem: tuple[str, tuple[str | None, ...], str | None], *, policy: Policy) -> Grouping:
-    """Group the answers to a problem and find the correct group; `problem` is (text, predicted, expected)."""
+    """Group the answers to a problem and find the correct group; `problem` is (text, predicted, expected).
+
+    The groups do not depend on the expected answer, but grades may: `4 million` and `4` are two votes, and both right.
+    """
     text, answers, expected = problem
-    *read, wanted = (None if a is None else as_asked(a, text, expected=expected) for a in (*answers, expected))
-    return group(read, expected=wanted, policy=policy)
+    distinct = [answer for answer in dict.fromkeys(answers) if answer is not None]
+    to_vote: dict[str | None, str] = {answer: as_asked(answer, text) for answer in distinct}
+    if expected is None:
+        return group(list(map(to_vote.get, answers)), policy=policy)
+    to_grade: dict[str | None, str] = {answer: as_asked(answer, text, expected=expected) for answer in distinct}
+    graded = group(
+        list(map(to_grade.get, answers)), expected=as_asked(expected, text, expected=expected), policy=policy
+    )
+    labels = graded.labels if to_vote == to_grade else group(list(map(to_vote.get, answers)), policy=policy).labels
+    if labels == graded.labels:
+        return graded
+    grades = tuple(label is not None and label == graded.correct for label in graded.labels)
+    return Grouping(labels, next(iter(_correct_by_given_grades(labels, grades)[0]), None), graded.num_unknown, grades)
 
 
 Value = TypeVar("Value")
@@ -69,9 +83,9 @@ class GradedProblem:
         num_unknown: answers that could not be compared with the expected one; they count as wrong.
         num_nan_scores: candidates whose score was not a number and is treated as missing.
         given_grades: set if there is no expected answer and the grades in the file decide which cluster is correct.
-        also_correct: other clusters that a judge or the grades in the file accept. They stay separate when votes are
-            counted.
-        grades: a grade per candidate from the file, if these decide; None for a candidate without one.
+        also_correct: other clusters that the reference, a judge or the grades in the file accept. They stay separate
+            when votes are counted.
+        grades: a grade per candidate if the file's grades decide or those of a cluster may differ; else empty.
         num_chars: the length of each candidate with its reasoning, whatever is kept of its text.
         excerpts: by sample index, what a reranker reads; empty if they did not fit. None if none were asked for, so
             that it reads the candidates.
@@ -330,6 +344,11 @@ def _grade(
         grades = tuple(problem.given_grades.get(sample) for sample in order)
         found, given = _correct_by_given_grades(grouping.labels, grades)
         correct, accepted = next(iter(found), None), set(found)
+    elif grouping.grades:
+        grades = tuple(
+            grade or label in accepted for grade, label in zip(grouping.grades, grouping.labels, strict=True)
+        )
+        accepted = set(_correct_by_given_grades(grouping.labels, grades)[0])
     is_correct = {
         s: label is not None and (label == correct or label in accepted)
         for s, label in zip(order, grouping.labels, strict=True)

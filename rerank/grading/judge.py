@@ -27,6 +27,7 @@ Answer to check: {answer}
 
 Do both answers mean the same? Reply with one word: yes or no."""
 _FIRST_WORD = re.compile(r"\W*(yes|no)\b", re.IGNORECASE)
+_CONCLUDED = re.compile(r"(?:[\n:.{]|\b(?:is|so|thus|therefore|hence)\b)\W{0,9}(yes|no)\W*\Z", re.IGNORECASE)
 _WORD = re.compile(r"\b(yes|no)\b", re.IGNORECASE)
 _PER_CALL = 64  # questions; their replies are then saved
 
@@ -177,8 +178,8 @@ def default_cache() -> Path:
 
 
 def verdict(reply: str) -> bool | None:
-    """Read a reply: yes or no as its first word, or as the only one of the two that it contains."""
-    first = _FIRST_WORD.match(reply)
+    """Read a reply: the yes or no that it ends with, or else its first word, or the only one of the two in it."""
+    first = _CONCLUDED.search(reply[-200:]) or _FIRST_WORD.match(reply)
     words = {first[1].lower()} if first else {word.lower() for word in _WORD.findall(reply)}
     return words == {"yes"} if len(words) == 1 else None
 

@@ -90,16 +90,15 @@ def _graded(
         join_copies=False,
     )
     found = {
-        (problem.problem.id, candidate.sample): (problem, candidate, label)
+        (problem.problem.id, candidate.sample): (problem, candidate, label, is_right)
         for problem in graded.problems
-        for candidate, label in zip(problem.candidates, problem.labels, strict=True)
+        for candidate, label, is_right in zip(problem.candidates, problem.labels, problem.is_right, strict=True)
     }
     for index, row in enumerate(rows):
-        problem, candidate, label = found[row.key]
+        problem, candidate, label, is_correct = found[row.key]
         answer, expected = candidate.answer, problem.problem.expected_answer
         fields: dict[str, Any] = {"predicted_answer": answer, "cluster": label, "why": ""}
         if expected is not None:
-            is_correct = problem.is_correct(label)
             is_read = answer is not None and (re_extract or not row.is_extracted)
             asked = None if answer is None else as_asked(answer, problem.problem.text, expected=expected)
             wanted = as_asked(expected, problem.problem.text, expected=expected)

@@ -7,6 +7,7 @@ from typing import Any
 
 import yaml  # type: ignore[import-untyped]  # ships no types
 
+from quorum.answers.policy import Policy
 from quorum.models.options import GeneratorOptions
 from quorum.models.protocols import MAX_CHAT_TOKENS
 from quorum.reranking.grading.grade import GradedProblem
@@ -31,6 +32,7 @@ class Source:
         max_tokens: for samples with unknown options, a limit that fits their lengths.
         unserved: options of `quorum sample` that shaped the samples, and that the server does not have.
         run_code: the samples could run Python.
+        policy, last_number: how their answers were read and compared.
     """
 
     generator: str | None = None
@@ -40,6 +42,8 @@ class Source:
     max_tokens: int | None = None
     unserved: tuple[str, ...] = ()
     run_code: bool = False
+    policy: Policy = Policy()
+    last_number: bool = True
 
 
 def recorded_source(settings: Mapping[str, Any]) -> Source | None:
@@ -97,6 +101,10 @@ def serve_yaml(plan: Plan, source: Source) -> str:
         settings["default_scoring"] = plan.scoring
     if source.run_code:
         settings["run_code"] = True
+    if source.policy != Policy():
+        settings["policy"] = source.policy.as_dict()
+    if not source.last_number:
+        settings["last_number"] = False
     if source.sampling:
         settings |= {"default_seed": source.seed, "sampling": dict(source.sampling)}
     elif source.max_tokens is not None:

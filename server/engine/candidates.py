@@ -8,7 +8,8 @@ from quorum.models.capabilities import scores_alone
 from quorum.reranking.candidates import CandidateSet, read_candidates
 from quorum.reranking.choose import choose_given
 from quorum.reranking.options import SelectorOptions, cannot_score_alone
-from quorum.server.engine.jobs import Event, JobModels, TaskRefused, finite, refusing, selector_options
+from quorum.server.engine.jobs import Event, JobModels, TaskRefused, finite, refusing
+from quorum.solving.options import SolverOptions, selector_options
 from quorum.solving.result import cluster_dict
 
 
@@ -35,8 +36,11 @@ def rerank(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
             models.job.check()
             yield row
 
-    samples = read_candidates(fields["question"], rows(fields["rows"]))
-    yield "done", rerank_response(samples, selector_options(fields, models.calibrations), models.evaluator)
+    options = SolverOptions.from_dict(fields)
+    samples = read_candidates(
+        fields["question"], rows(fields["rows"]), policy=options.policy, last_number=options.last_number
+    )
+    yield "done", rerank_response(samples, selector_options(options, models.calibrations), models.evaluator)
 
 
 def rerank_response(

@@ -1,16 +1,18 @@
 """The part of a solve that comes from a chat request.
 
-A job's field `chat` has the `earlier` turns as role and text, the request's `options` for the generator, and whether it
-`is_direct`: for one plain reply. With tools or a format, it also has all `messages`.
+A job's field `conversation` has the `earlier` turns as role and text, the request's `options` for the generator, its
+`notes`, and whether it `is_direct`: for one plain reply. With tools, a format or a begun reply, it has all `messages`.
 """
 
+import re
 from collections.abc import Mapping
 from dataclasses import asdict, replace
 from typing import Any
 
 from quorum.models import Completion, Sampler, SamplingParams
 from quorum.models.prompts import TEMPLATE_OPTIONS
-from quorum.problems.templates import PLACEHOLDER
+from quorum.models.replies import provider_fields
+from quorum.problems.templates import PLACEHOLDER, PROMPTS, PYTHON_HINT
 from quorum.server.engine.batches import JobSampler
 from quorum.server.engine.jobs import TaskRefused
 from quorum.solving.conversation import Conversation
@@ -18,10 +20,23 @@ from quorum.solving.solver import SolveOptions
 
 _OWN_PARAMS = ("top_k", "min_p", "presence_penalty")
 _JSON_FORMATS = ("json_object", "json_schema")
+_MATH = re.compile(
+    r"\d\s?[-+*/^×÷=<>%!]|\$[^$\n]{1,200}\$|\\[a-z]{2,}|\d\D{1,200}\d"
+    r"|\b(?:how (?:many|much)|solve|calculate|compute|simplify|probability|integral|derivative|primes?|divisors?"
+    r"|(?:sum|product|root|area|value) of)\b",
+    re.IGNORECASE,
+)
+_NAMES_FORMAT = re.compile(
+    r"boxed|##|</\w+>|\b(?:solution|a)\s?:\s*\Z|\banswer\s?:|\b(?:json|yaml|xml|csv|markdown|format\w*|python|code"
+    r"|reply|respond|response|output|explain|prove|translate|summari[sz]e|rewrite|(?:write|draft) (?:an?|me)"
+    r"|(?:only|just)(?: the| an?| with)* (?:final )?(?:number|answer|result|letter)|(?:number|answer|letter) only"
+    r"|(?:one|single|last) (?:word|sentence|line)|(?:answer|end|finish) with|final answer|nothing else)\b",
+    re.IGNORECASE,
+)
 _EMBEDDED_IGNORES = "The embedded generator ignores `stop`, `min_p` and `presence_penalty`."
 
 
-def with_chat(options: SolveOptions, chat: Mapping[str, Any], *, generator: Sampler) -> SolveOptions:
+def with_chat(options: SolveOptions, chat: Mapping[str, Any], *, question: str, generator: Sampler) -> SolveOptions:
     """The options for a question in a conversation.
 
     Raises:
@@ -31,9 +46,11 @@ def with_chat(options: SolveOptions, chat: Mapping[str, Any], *, generator: Samp
     is_local = isinstance(generator, JobSampler)
     if is_local and (messages or asked.keys() - {"stop", TEMPLATE_OPTIONS, *_OWN_PARAMS}):
         raise TaskRefused(
-            "The request needs a generator behind a URL. Beyond the options of a vote, this one takes only `stop`, "
-            f"`top_k`, `min_p`, `presence_penalty` and `{TEMPLATE_OPTIONS}`."
+            "The request needs a generator behind a URL. This one takes no `response_format`, tool results or begun "
+            f"reply, and beyond the options of a vote only `stop`, `top_k`, `min_p`, `presence_penalty` and "
+            f"`{TEMPLATE_OPTIONS}`."
         )
+    options = replace(options, notes=(*chat.get("notes", ()), *options.notes))
     if messages and options.max_risk is not None:
         raise TaskRefused("`max_risk` is calibrated for final answers, not for `tools` or `response_format`.")
     if generator.name == "embedded" and any(map(asked.get, ("stop", "min_p", "presence_penalty"))):
@@ -42,12 +59,20 @@ def with_chat(options: SolveOptions, chat: Mapping[str, Any], *, generator: Samp
     if messages or chat["is_direct"]:
         prompt = replace(prompt, chat=PLACEHOLDER, examples=())
         options = replace(options, calibrations=None, max_risk=None, run_code=False, method=None, rounds=None)
+    elif prompt.chat == PROMPTS["boxed"] and not is_bare_math(question, prompt.earlier):
+        prompt = replace(prompt, chat=PLACEHOLDER + (PYTHON_HINT if options.run_code else ""))
     conversation = Conversation(
         messages=_with_system(messages, prompt.system),
-        has_tools="tools" in asked,
         wants_json=asked.get("response_format", {}).get("type") in _JSON_FORMATS,
     )
     return replace(options, prompt=prompt, params=_with_options(options.params, asked), conversation=conversation)
+
+
+def is_bare_math(question: str, earlier: tuple[tuple[str, str], ...]) -> bool:
+    """Whether a chat is one math question that names no format. Earlier replies would show a format."""
+    if any(role != "system" or _NAMES_FORMAT.search(text) for role, text in earlier):
+        return False
+    return _MATH.search(question) is not None and _NAMES_FORMAT.search(question) is None
 
 
 def _with_system(messages: list[dict[str, Any]], system: str | None) -> tuple[dict[str, Any], ...]:
@@ -69,17 +94,14 @@ def _with_options(params: SamplingParams, options: Mapping[str, Any]) -> Samplin
     return replace(params, **own, stop_strings=stop_strings, extra_body=extra_body, explicit=(*params.explicit, *own))
 
 
-def reply_fields(reply: Completion | None, solution: str | None) -> dict[str, Any] | None:
-    """The sample that answers the chat, as JSON values.
-
-    Args:
-        solution: its text as `/v1/solve` shows it, if it won a vote.
-    """
+def reply_fields(reply: Completion | None) -> dict[str, Any] | None:
+    """The sample that answers the chat, as JSON values."""
     if reply is None:
         return None
     return {
-        "text": reply.text and (solution or reply.text),
+        "text": reply.text,
         "reasoning": reply.reasoning,
         "tool_calls": [asdict(call) for call in reply.tool_calls],
+        "provider_fields": provider_fields(reply.message or {}),
         "is_cut_off": reply.finish_reason == "length",
     }

@@ -4,6 +4,7 @@ import math
 import re
 import threading
 from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import CancelledError
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from queue import SimpleQueue
@@ -11,13 +12,13 @@ from typing import Any
 
 from quorum.errors import InputError
 from quorum.models import Completion, Evaluator, Sampler, SamplingParams
+from quorum.models.caller import Caller
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
-from quorum.models.slots import Slots
-from quorum.reranking.options import SelectorOptions
 from quorum.reranking.strategy_selector import Calibration
+from quorum.solving.options import OPTIONS
 
 Check = Callable[[], None]
-_FLAG = re.compile(r"--(max-risk|scoring|stop|strategy|top-n|k|n)\b")
+_FLAG = re.compile(rf"--({'|'.join(OPTIONS).replace('_', '-')})(?![\w-])")
 DEFAULT_PARAMS = SamplingParams(temperature=0.6, top_p=0.95)
 
 
@@ -53,7 +54,7 @@ class Models:
 Event = tuple[str, dict[str, Any]]
 
 
-class JobStopped(Exception):
+class JobStopped(CancelledError):
     """The job was cancelled."""
 
 
@@ -70,9 +71,11 @@ class Job:
     stopped: threading.Event = field(default_factory=threading.Event)
     arrived: SimpleQueue[Completion | BaseException | None] = field(default_factory=SimpleQueue)
     on_stop: Callable[[], None] = lambda: None
-    caller: Slots = field(default_factory=lambda: Slots(1))
+    caller: Caller = field(default_factory=Caller)
 
-    def stop(self) -> None:
+    def stop(self, limit: str | None = None) -> None:
+        """End the work of the models. With a `limit` (see `Caller`), the job still answers from what it has."""
+        self.caller.limit = limit
         self.stopped.set()
         self.caller.cancel()
         self.on_stop()
@@ -82,6 +85,11 @@ class Job:
         """Raise JobStopped if the job was cancelled."""
         if self.stopped.is_set():
             raise JobStopped
+
+    def check_wanted(self) -> None:
+        """Raise JobStopped if nobody waits for the job's answer."""
+        if self.caller.limit is None:
+            self.check()
 
 
 class TaskRefused(Exception):
@@ -110,12 +118,6 @@ class JobModels:
     evaluator: Evaluator | None = None
     calibrations: Mapping[str, Calibration] | None = None
     notices: tuple[str, ...] = ()
-
-
-def selector_options(fields: Mapping[str, Any], calibrations: Mapping[str, Calibration] | None) -> SelectorOptions:
-    """The options among the fields of a job."""
-    asked = {name: fields[name] for name in ("strategy", "k", "top_n", "max_risk", "scoring")}
-    return SelectorOptions(**asked, calibrations=calibrations)
 
 
 def finite(number: float | None) -> float | None:

@@ -102,6 +102,12 @@ class EngineProcess:
             if self._jobs.pop(number, None) is not None:
                 self._send({"job": number, "task": "cancel"})
 
+    def hurry(self, events: Events, limit: str) -> None:
+        """Let a job answer from what it has; see `Job.stop`."""
+        for number, own in self._jobs.items():
+            if own is events:
+                self._send({"job": number, "task": "cancel", "limit": limit})
+
     def _send(self, message: dict[str, Any]) -> None:
         if self._writer is not None:
             self._writer.write(json.dumps(message).encode() + b"\n")

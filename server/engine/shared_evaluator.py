@@ -1,25 +1,27 @@
 """One evaluator for all jobs."""
 
 import threading
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, nullcontext
-from functools import partial
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
+from typing import Any
 
 from quorum.models import Evaluator
-from quorum.models.capabilities import check_solutions, num_checks, scores_alone
+from quorum.models.adapter import EvaluatorAdapter, Result
+from quorum.models.capabilities import ATTRIBUTES, for_request
 from quorum.server.engine.jobs import Job
 
 
 class SharedEvaluator:
-    """Scores one job at a time.
+    """Scores one job at a time, in a thread of its own, so that a job whose time is up need not wait for it.
 
     The solutions of one job fill the evaluator's batches, and its scores are bit-for-bit the same whatever else is
-    running. A remote evaluator batches by itself, so all jobs may use it at once.
+    running.
     """
 
-    def __init__(self, evaluator: Evaluator, *, is_remote: bool) -> None:
+    def __init__(self, evaluator: Evaluator) -> None:
         self.evaluator = evaluator
-        self._turn: AbstractContextManager[object] = nullcontext() if is_remote else threading.Lock()
+        self._thread = ThreadPoolExecutor(1, thread_name_prefix="evaluator")
         self._current: Job | None = None
 
     def check(self) -> None:
@@ -27,38 +29,41 @@ class SharedEvaluator:
         if self._current is not None:
             self._current.check()
 
-    def run(self, job: Job, work: Callable[[], list[float | None]]) -> tuple[list[float | None], int]:
-        """The results of some work with the evaluator, and the number of tokens that it read."""
-        with self._turn:
-            job.check()
-            self._current = job
-            before = self.evaluator.num_tokens
-            try:
-                return work(), self.evaluator.num_tokens - before
-            finally:
-                self._current = None
+    def run(self, job: Job, work: Callable[[], Result]) -> Result:
+        """Wait for some work with the evaluator. Raises JobStopped as soon as the job is cancelled."""
+        future, has_ended = self._thread.submit(copy_context().run, self._work, job, work), threading.Event()
+        future.add_done_callback(lambda _: has_ended.set())
+        job.caller.on_cancel(has_ended.set)
+        has_ended.wait()
+        job.check()
+        return future.result()
+
+    def _work(self, job: Job, work: Callable[[], Result]) -> Result:
+        job.check()
+        self._current = job
+        try:
+            return work()
+        finally:
+            self._current = None
 
 
-class JobEvaluator:
+class JobEvaluator(EvaluatorAdapter):
     """The shared evaluator as one job's evaluator, which counts only that job's tokens."""
 
     def __init__(self, shared: SharedEvaluator, job: Job) -> None:
-        self._shared, self._job = shared, job
-        self.name = shared.evaluator.name
-        self.scores_alone = scores_alone(shared.evaluator)
-        self.num_checks = num_checks(shared.evaluator)
-        self.num_tokens = 0
+        self._shared, self._job, self._evaluator = shared, job, for_request(shared.evaluator)
+        self.name, self.num_tokens = shared.evaluator.name, 0
 
-    def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
-        return self._counted(lambda: self._shared.evaluator.score(problem, solutions))
+    def __getattr__(self, name: str) -> Any:
+        if name not in ATTRIBUTES:
+            raise AttributeError(name)
+        return getattr(self._evaluator, name)
 
-    def check_problems(
-        self, problems: Sequence[tuple[str, Sequence[tuple[str, int]]]]
-    ) -> Iterator[tuple[int, list[float | None]]]:
-        for number, problem in enumerate(problems):
-            yield number, self._counted(partial(check_solutions, self._shared.evaluator, *problem))
+    def run(self, call: Callable[[Evaluator], Iterable[Result]]) -> Iterator[Result]:
+        def counted() -> list[Result]:
+            before = self._evaluator.num_tokens
+            results = list(call(self._evaluator))
+            self.num_tokens += self._evaluator.num_tokens - before
+            return results
 
-    def _counted(self, work: Callable[[], list[float | None]]) -> list[float | None]:
-        results, num_tokens = self._shared.run(self._job, work)
-        self.num_tokens += num_tokens
-        return results
+        return iter(self._shared.run(self._job, counted))

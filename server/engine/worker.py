@@ -20,21 +20,20 @@ from typing import Any
 
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.models import Completion, Evaluator, Sampler
+from quorum.models.caller import as_caller
 from quorum.models.capabilities import asked_sampler, for_request, runs_model
 from quorum.models.protocols import Forwarder
-from quorum.models.remote.event_loop import as_caller
 from quorum.models.speed import DEFAULT_N, default_samples
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.selector import HasSelector
 from quorum.server.engine import candidates, forwarding, tasks
 from quorum.server.engine.batches import Batcher, JobSampler
 from quorum.server.engine.explain import explain
-from quorum.server.engine.jobs import Job, JobModels, JobStopped, Models, TaskRefused
+from quorum.server.engine.jobs import Job, JobModels, Models, TaskRefused
 from quorum.server.engine.shared_evaluator import JobEvaluator, SharedEvaluator
 
 TASKS = {
     "solve": tasks.solve,
-    "solve_in_time": tasks.solve_in_time,
     "forward": forwarding.forward,
     "score": candidates.score,
     "rerank": candidates.rerank,
@@ -102,7 +101,7 @@ class Worker:
                 models.before_sampling(self._batcher.check)
         self._evaluator: SharedEvaluator | None = None
         if models.evaluator is not None:
-            self._evaluator = SharedEvaluator(models.evaluator, is_remote=models.evaluator_is_remote)
+            self._evaluator = SharedEvaluator(models.evaluator)
             if models.before_scoring is not None:
                 models.before_scoring(self._evaluator.check)
 
@@ -124,6 +123,7 @@ class Worker:
                 "n": selector.default_samples(self._default_n, usual=DEFAULT_N),
                 "reasons": self._reasons,
                 "forwards": isinstance(generator, Forwarder),
+                "calls_tools": not self._models.shares_batches and getattr(generator, "calls_tools", True),
             },
         }
 
@@ -163,8 +163,8 @@ class Worker:
         """Start a job, or cancel one."""
         number = message["job"]
         if message["task"] == "cancel":
-            if number in self._jobs:
-                self._jobs.pop(number).stop()
+            if (job := self._jobs.get(number)) is not None:
+                job.stop(message.get("limit"))
             return
         job = self._jobs[number] = Job()
         self._threads.submit(self._run, number, message, job)
@@ -184,9 +184,9 @@ class Worker:
         try:
             with as_caller(job.caller):
                 for event, fields in TASKS[message["task"]](message["fields"], models):
-                    job.check()
+                    job.check_wanted()
                     self._send(number, event, fields)
-        except (JobStopped, CancelledError):
+        except CancelledError:
             pass
         except Unavailable as error:
             self._send(number, "unavailable", {"error": str(error)[:2000]})
@@ -203,11 +203,10 @@ class Worker:
         evaluator = self._models.evaluator
         if evaluator is None or not runs_model(evaluator):
             return evaluator
-        if (asked := asked_sampler(evaluator)) is not None:
-            if sampler is not None and asked is self._models.sampler:
-                return for_request(evaluator, sampler)
-            if self._models.evaluator_is_remote:
-                return for_request(evaluator)
+        if sampler is not None and asked_sampler(evaluator) is self._models.sampler:
+            return for_request(evaluator, sampler)
+        if self._models.evaluator_is_remote and hasattr(evaluator, "for_request"):  # a server batches by itself
+            return for_request(evaluator)
         return None if self._evaluator is None else JobEvaluator(self._evaluator, job)
 
     def _report_batch(self, num_requests: int, num_samples: int) -> None:

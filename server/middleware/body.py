@@ -32,6 +32,8 @@ class JsonRequest(Request):
             try:
                 return from_json(body)
             except ValueError as error:
+                if "recursion limit" in str(error):
+                    raise HTTPException(400, "The request body is nested more than 200 levels deep.") from error
                 raise HTTPException(400, "The request body is not valid JSON in UTF-8.") from error
 
 

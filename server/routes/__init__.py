@@ -11,7 +11,9 @@ from quorum.errors import InputError
 from quorum.reranking.scoring_rules import ScoringName
 from quorum.reranking.selector import selector_name, selector_names
 from quorum.reranking.stopping import LIVE_RULES, parse_rule
-from quorum.server.settings import MAX_TIMEOUT_S, NO_STOP, ServeSettings
+from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
+from quorum.server.settings import MAX_TIMEOUT_S
+from quorum.solving.options import NONE, OPTIONS
 
 MAX_QUESTION = 8_000
 MAX_N = 256
@@ -38,7 +40,7 @@ def _check_strategy(name: str) -> str:
 def _check_stop(rule: str) -> str:
     try:
         if len(rule) <= 16 and rule.isascii() and rule == "".join(rule.split()):
-            return rule if rule == NO_STOP else str(parse_rule(rule, among=LIVE_RULES))
+            return rule if rule == NONE else str(parse_rule(rule, among=LIVE_RULES))
     except InputError:
         pass  # its message repeats the client's text
     raise ValueError("Must be none, lossless, anytime:0.05, budget:0.05, race or race:LEAD:SLOTS")
@@ -91,10 +93,22 @@ Answer = Annotated[str, StringConstraints(max_length=MAX_ANSWER)]
 Score = Annotated[float, Field(ge=0, le=1)]
 
 
-def choice_fields(body: BaseModel, settings: ServeSettings) -> dict[str, Any]:
-    """How a request wants its answer chosen; what it does not say comes from the settings."""
-    given = {
-        name: getattr(body, name) if name in body.model_fields_set else None
-        for name in ("strategy", "k", "top_n", "max_risk", "scoring")
+class VoteOptions(Body):
+    """The `SolverOptions` that `/v1/solve` and the chat routes take under the same names."""
+
+    strategy: StrategyName | None = Field(
+        None,
+        description="How to choose the answer. Default: the server's, usually a reranker's most probable answer, "
+        "`w.rr.majk` with another evaluator, and `maj1` (majority vote) without one.",
+    )
+    k: K = DEFAULT_K
+    top_n: TopN = DEFAULT_TOP_N
+    max_risk: MaxRisk | None = None
+    scoring: Scoring | None = None
+
+
+def given_options(body: BaseModel) -> dict[str, Any]:
+    """The `SolverOptions` that a request sets."""
+    return {
+        name: value for name in body.model_fields_set if name in OPTIONS and (value := getattr(body, name)) is not None
     }
-    return {name: getattr(settings, f"default_{name}") if value is None else value for name, value in given.items()}

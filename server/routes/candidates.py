@@ -18,7 +18,6 @@ from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, RERANKER, STRA
 from quorum.samples.fields.chat import bare_solution, question_text, split_reply
 from quorum.samples.rows import Row
 from quorum.server.engine.candidates import rerank_response
-from quorum.server.engine.jobs import selector_options
 from quorum.server.middleware.body import JsonRoute
 from quorum.server.routes import (
     MAX_CANDIDATES,
@@ -35,10 +34,11 @@ from quorum.server.routes import (
     Text,
     Texts,
     TopN,
-    choice_fields,
+    given_options,
 )
 from quorum.server.routes.openapi import MODEL_ERRORS, responses
 from quorum.server.service import Service, json_response, service_of
+from quorum.solving.options import SolverOptions, selector_options
 from quorum.types import Candidate
 
 # A few numbers are compared at once. More answers take time, others may be hostile: both go to another process.
@@ -164,7 +164,7 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
         return await _sort_by_score(service, request, body)
     if body.question is not None or (body.strategy is None and not body.has_scores):
         await service.first_load()
-    fields = {**choice_fields(body, service.settings), "question": body.question}
+    fields = {**service.defaults, **given_options(body), "question": body.question}
     texts = [(candidate.text or "") + (candidate.reasoning or "") for candidate in body.candidates]
     if service.engine.models.get("evaluator") is not None and body.suits(service.engine.selector):
         fields["rows"] = [candidate.as_row() for candidate in body.candidates]
@@ -178,8 +178,10 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
             "to a server with an evaluator.",
         )
     if _is_quick(body):
-        samples = candidate_set("", [Candidate(i, c.answer, c.score) for i, c in enumerate(body.candidates)])
-        return json_response(rerank_response(samples, selector_options(fields, None)))
+        samples = candidate_set(
+            "", [Candidate(i, c.answer, c.score) for i, c in enumerate(body.candidates)], policy=service.settings.policy
+        )
+        return json_response(rerank_response(samples, selector_options(SolverOptions.from_dict(fields), None)))
     fields["rows"] = [candidate.as_row() for candidate in body.candidates]
     return json_response(await service.process_text(request, "rerank", fields, texts=texts))
 

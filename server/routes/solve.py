@@ -5,7 +5,7 @@ import json
 import math
 import time
 from collections.abc import AsyncGenerator, Mapping, Sequence
-from contextlib import aclosing, suppress
+from contextlib import aclosing
 from typing import Any, Self
 
 from fastapi import APIRouter
@@ -17,54 +17,42 @@ from starlette.responses import Response
 from quorum.errors import QuorumError
 from quorum.reranking.stopping.race import DEFAULT_SLOTS
 from quorum.reranking.stopping.rules import parse_rule, settling_strategies
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 from quorum.server.clients.connection import KEEP_ALIVE, EventStream, event_bytes, unless_disconnected
 from quorum.server.clients.request_context import RequestContext, context_of
-from quorum.server.defaults import Size, sample_size, solve_timeout_s
+from quorum.server.defaults import Size, request_defaults, sample_size, solve_timeout_s
 from quorum.server.engine import Event
-from quorum.server.engine.process import ShuttingDown, TimeLimit, next_event
-from quorum.server.engine.tasks import REMEDY, REPLAY
+from quorum.server.engine.process import Events, ShuttingDown, TimeLimit, next_event
 from quorum.server.errors import INTERNAL_ERROR, problem
 from quorum.server.history.store import SolveRecord
 from quorum.server.middleware.body import JsonRoute
 from quorum.server.routes import (
     QUESTION_NAMES,
-    Body,
-    K,
-    MaxRisk,
     MaxTokens,
     NumSamples,
     QuestionText,
-    Scoring,
     Seed,
     Stop,
-    StrategyName,
     Temperature,
     Timeout,
-    TopN,
     TopP,
-    choice_fields,
+    VoteOptions,
+    given_options,
 )
 from quorum.server.routes.openapi import MODEL_ERRORS, responses
-from quorum.server.service import Service, json_response, service_of
-from quorum.server.settings import NO_STOP, ServeSettings
+from quorum.server.service import TEXT_TIMEOUT_S, Service, json_response, service_of
+from quorum.server.settings import ServeSettings
+from quorum.solving.options import DEFAULTS, NONE
 
+REMEDY = "Lower `n` or `max_tokens`, or raise `timeout_s`."
 LONGEST_CHOICE_S = 1.0  # of a request's time limit, for choosing from the samples that arrived
 router = APIRouter(route_class=JsonRoute, tags=["Solve"])
 
 
-class SolveRequest(Body):
+class SolveRequest(VoteOptions):
     """A question and how to answer it."""
 
     question: QuestionText = Field(validation_alias=QUESTION_NAMES, description="May also be called `problem`.")
     n: NumSamples | None = Field(None, description="Number of solutions to sample. Default: the server's, usually 32.")
-    strategy: StrategyName | None = Field(
-        None,
-        description="How to choose the answer. Default: the server's, usually a reranker's most probable answer, "
-        "`w.rr.majk` with another evaluator, and `maj1` (majority vote) without one.",
-    )
-    k: K = DEFAULT_K
-    top_n: TopN = DEFAULT_TOP_N
     temperature: Temperature | None = Field(
         None, description="0 is greedy decoding and requires `n` = 1. Default: the model's, usually 0.6."
     )
@@ -81,8 +69,6 @@ class SolveRequest(Body):
         "without any, the request fails with 504. Default: the server's, usually 60 and more for a reasoning model, "
         "and none for a stream.",
     )
-    max_risk: MaxRisk | None = None
-    scoring: Scoring | None = None
     stop: Stop | None = None
     return_candidates: bool = Field(False, description="Include every sampled solution in the response.")
     stream: bool = Field(False, description="Send server-sent events instead of a single JSON object.")
@@ -96,7 +82,7 @@ class SolveRequest(Body):
         return self
 
     def settings(self, server: ServeSettings, model: Mapping[str, Any]) -> tuple[dict[str, Any], Size]:
-        """Everything but the question that determines the answer, and the size that counts against limits.
+        """The `SolverOptions` of this request as JSON values, and the size that counts against limits.
 
         Args:
             server, model: the defaults; see `sample_size`.
@@ -104,20 +90,19 @@ class SolveRequest(Body):
         size = sample_size(server, model, n=self.n, max_tokens=self.max_tokens)
         stop = self.stop or self._default_stop(server)
         settings = {
+            **{name: value for name, value in DEFAULTS.items() if name in SolveRequest.model_fields},
+            **{name: model[name] for name in ("temperature", "top_p")},
+            **request_defaults(server),
+            **given_options(self),
             "n": size.n,
-            **choice_fields(self, server),
-            "temperature": model["temperature"] if self.temperature is None else self.temperature,
-            "top_p": self.top_p or model["top_p"],
             "max_tokens": size.max_tokens if size.is_limited else None,
-            "seed": self.seed if "seed" in self.model_fields_set else server.default_seed,
-            "stop": None if stop == NO_STOP else stop,
-            **{name: value for name in ("run_code", "method", "rounds") if (value := getattr(server, name))},
+            "stop": None if stop == NONE else stop,
         }
         return settings, size
 
     def _default_stop(self, server: ServeSettings) -> str | None:
         """The server's stopping rule, unless the request asks for something that needs all samples."""
-        if server.default_stop is None or self.max_risk is not None:
+        if server.default_stop is None or server.default_stop == NONE or self.max_risk is not None:
             return None
         needs_all = self.strategy not in (None, *settling_strategies()) and parse_rule(server.default_stop).needs_vote
         return None if needs_all else server.default_stop
@@ -190,34 +175,37 @@ class QuestionRun:
         job = self.service.model_job(
             self.context,
             "solve",
-            {"question": self.question, "chat": self._chat, "shows_text": self._shows_text, **self.settings},
+            {"question": self.question, "conversation": self._chat, "shows_text": self._shows_text, **self.settings},
             num_tokens=self._num_tokens,
             deadline=self._start_by,
             has_limit=math.isfinite(self._limit_s),
         )
         # Leave a moment to choose from the samples that arrived.
         deadline = self.context.started + self._limit_s - min(LONGEST_CHOICE_S, 0.1 * self._limit_s)
-        with suppress(TimeLimit):
-            async with job as arriving:
-                yield "started", {}
-                while not seen or seen[-1][0] != "done":
+        is_late = False
+        async with job as arriving:
+            yield "started", {}
+            while not seen or seen[-1][0] != "done":
+                try:
                     found = await next_event(arriving, deadline, wait_s=keep_alive_s)
-                    if found is None:
-                        yield "alive", {}
-                        continue
-                    if found[0] != "text":  # the `candidate` event has all of it
-                        seen.append(found)
-                    if found[0] != "done":
-                        yield found
-        if not seen or seen[-1][0] != "done":
-            seen.append(("done", await self._solve_in_time(seen)))
+                except TimeLimit:
+                    if is_late:
+                        raise
+                    self._hurry(arriving, seen)
+                    is_late, deadline = True, time.monotonic() + TEXT_TIMEOUT_S
+                    continue
+                found = found or ("alive", {})
+                if found[0] not in ("alive", "text"):  # the `candidate` event has all of the text
+                    seen.append(found)
+                if found[0] != "done":
+                    yield found
         answer = self._record(seen[-1][1])
         if not answer["degraded"]:
             self.service.cache.put(key, json.dumps([*seen[:-1], ("done", answer)]).encode())
         yield "done", answer
 
-    async def _solve_in_time(self, seen: Sequence[Event]) -> dict[str, Any]:
-        """Choose from the samples that arrived before the time limit.
+    def _hurry(self, job: Events, seen: Sequence[Event]) -> None:
+        """Let the solver choose from the samples that arrived before the time limit.
 
         Raises:
             TimeLimit: there are none, or the risk of an answer was limited, which takes all samples and their scores.
@@ -228,9 +216,9 @@ class QuestionRun:
             if self.service.engine.is_ending:
                 raise ShuttingDown
             raise TimeLimit(f"There was no answer within {self._limit_s:g} seconds. {REMEDY}")
-        fields = {"question": self.question, "chat": self._chat, **self.settings, **self.service.engine.models}
-        solved = await self.service.choose_in_time({**fields, "samples": samples, "limit_s": self._limit_s})
-        return {**solved, "timings": {**solved["timings"], "generate_s": time.monotonic() - self.context.started}}
+        is_ending = self.service.engine.is_ending
+        limit = "before the server shut down." if is_ending else f"within {self._limit_s:g} seconds. {REMEDY}"
+        self.service.engine.hurry(job, limit)
 
     def _record(self, solved: dict[str, Any]) -> dict[str, Any]:
         """Add the answer to metrics, log and history; return it with its ID."""
@@ -324,7 +312,7 @@ async def _stream(run: QuestionRun, *, return_candidates: bool) -> AsyncGenerato
                     yield KEEP_ALIVE
                     continue
                 shown = without_candidates(fields) if event == "done" and not return_candidates else fields
-                yield event_bytes(number, event, {name: value for name, value in shown.items() if name != REPLAY})
+                yield event_bytes(number, event, shown)
                 number += 1
         except (HTTPException, QuorumError) as error:
             yield event_bytes(number, "error", problem(stream_error(error, run.context), run.context.request_id))

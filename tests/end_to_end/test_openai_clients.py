@@ -207,7 +207,7 @@ def test_other_options_go_to_the_model_server(client, replies, model):
     others = {"top_k": 20, "repetition_penalty": 1.1}
     client.chat.completions.create(model="any", messages=user("x " * 9000), store=True, **options, extra_body=others)
     assert model.asked[0].items() >= (options | others).items()
-    assert "boxed" in model.asked[0]["messages"][0]["content"]
+    assert "boxed" not in model.asked[0]["messages"][0]["content"]
 
 
 def test_an_option_that_the_model_server_refuses_harms_no_other_request(client, replies):
@@ -331,3 +331,80 @@ def test_a_streamed_response_that_fails_raises(client, replies):
     replies({"status": 400, "content": "too long"})
     with pytest.raises(openai.APIError, match="no sample"):
         list(client.responses.create(model="quorum", input="Go.", stream=True))
+
+
+def test_temperature_0_votes_repeatably_and_other_chats_are_fresh(chat, replies, model):
+    def seeds(**options):
+        replies("It is 4.", "It is 5.", "It is 5.")
+        choice, about = chat(**options)
+        assert (choice.message.content, about["voted"]) == ("It is 5.", True)
+        assert [body["temperature"] for body in model.asked] == [0.6] * N
+        return {body["seed"] for body in model.asked}
+
+    assert seeds(temperature=0) == seeds(temperature=0) == seeds(top_p=0)
+    assert seeds().isdisjoint(seeds() | seeds(seed=-1))
+
+
+def test_one_sample_is_not_voted(chat, replies):
+    replies("It is 5.", *[{"status": 400, "content": "no"}] * (N - 1))
+    assert chat()[1]["voted"] is False
+
+
+def test_messages_and_replies_are_not_changed(chat, replies, model):
+    replies(code := "```python\na = 17\nanswer = a * 23\n```")
+    for messages in (user("Hi!"), [*user("What is 17 * 23?"), {"role": "assistant", "content": "17 * 20 ="}]):
+        assert chat(messages=messages)[0].message.content == code
+        assert model.asked[-1]["messages"] == messages
+    chat(messages=[*user(), system := {"role": "system", "content": "Reply in French."}])
+    assert model.asked[-1]["messages"] == [system, *user()]
+
+
+@pytest.mark.parametrize("knows", ["client", "server"])
+def test_reasoning_and_signatures_go_back_after_a_call(chat, replies, model, knows):
+    block, signature = {"type": "reasoning.text", "index": 0}, {"google": {"thought_signature": "abc"}}
+    pieces = [{**block, "text": "Ask "}, {**block, "text": "it."}, {**block, "signature": "s"}]
+    (call,) = calls("{}")["tool_calls"]
+    replies(
+        {
+            "tool_calls": [{**call, "extra_content": signature}],
+            "reasoning_content": "Ask it.",
+            "reasoning_details": pieces,
+        }
+    )
+    message = chat(tools=CHAT_TOOLS)[0].message.model_dump(exclude_none=True)
+    earlier = [*user(), {"role": "assistant", "tool_calls": [call]}] if knows == "server" else [*user("New."), message]
+    replies("Sunny.")
+    chat(tools=CHAT_TOOLS, messages=[*earlier, {"role": "tool", "tool_call_id": "c0", "content": "sun"}])
+    sent = model.asked[-1]["messages"][1]
+    assert (sent["reasoning_content"], sent["tool_calls"][0]["extra_content"]) == ("Ask it.", signature)
+    assert sent["reasoning_details"] == [{**block, "text": "Ask it.", "signature": "s"}]
+
+
+def test_a_refused_temperature_concerns_only_its_request(chat, model, url):
+    refusal = {"status": 400, "content": "Unsupported value: 'temperature' does not support 1.9."}
+    model.reply = lambda body: refusal if body.get("temperature") == 1.9 else {"content": "It is 5."}
+    assert any("refused the temperature 1.9" in note for note in chat(temperature=1.9)[1]["notes"])
+    chat(temperature=0.2)
+    assert model.asked[-1]["temperature"] == 0.2
+
+
+def test_a_timeout_keeps_answers_that_stand_in_the_reasoning(client, replies):
+    cut = {"reasoning_content": "So it is \\boxed{42}.", "content": "To sum up, we", "finish_reason": "length"}
+    replies(*[cut] * (N - 1), {"content": "Hm", "hangs": True})
+    about = client.chat.completions.create(model="quorum", messages=user(), extra_body={"timeout_s": 4}).quorum
+    assert (about["answer"], about["degraded"]) == ("42", True)
+
+
+def test_images_are_refused_by_name(client):
+    with pytest.raises(openai.UnprocessableEntityError, match="Images are not supported"):
+        client.chat.completions.create(model=MODEL, messages=user([{"type": "image_url", "image_url": {"url": "x"}}]))
+    with pytest.raises(openai.UnprocessableEntityError, match="Images are not supported"):
+        client.responses.create(model="quorum", input=user([{"type": "input_image", "image_url": "x"}]))
+
+
+def test_a_generator_without_tools_ignores_optional_ones():
+    with serving("--n", "2") as address, openai.OpenAI(base_url=f"{address}/v1", api_key="any") as client:
+        asked = {"model": "quorum", "messages": user("What is 2 + 3?"), "tools": CHAT_TOOLS}
+        assert any("`tools`" in note for note in client.chat.completions.create(**asked).quorum["notes"])
+        with pytest.raises(openai.UnprocessableEntityError, match="`tools`"):
+            client.chat.completions.create(**asked, tool_choice="required")

@@ -1,6 +1,8 @@
 """Scoring rules through Python, the commands and the routes, with calls counted at the model server."""
 
 import json
+import subprocess
+import sys
 import urllib.error
 import urllib.request
 from itertools import count
@@ -14,6 +16,7 @@ from quorum.models.names import NUM_VERDICTS
 from quorum.models.scripted import ScriptedEngine
 from quorum.reranking.planning.serve_config import Source, serve_yaml
 from tests.chat_server import MODEL, ChatServer, serving
+from tests.processes import wait_until
 
 QUESTION = "What is 2 + 3?"
 ANSWERS = [6, 6, 6, 5, 5, 7, 6, 5]  # the vote is wrong
@@ -162,3 +165,74 @@ def test_the_routes_follow_the_rule_of_a_request(verifier):
         refused = post(f"{url}/v1/solve", {"problem": QUESTION, "strategy": "rr.all", "scoring": "lazy"})
         assert refused["status"] in (400, 422)
         assert "exact" in refused["text"]
+
+
+@pytest.mark.parametrize("scoring", ["all", "exact", "lazy"])
+@pytest.mark.parametrize("reply", [{"content": "Looks plausible."}, {"status": 400, "content": "no"}])
+def test_a_judge_without_verdicts_is_a_failure(verifier, samples, capsys, scoring, reply):
+    verifier.reply = lambda body: reply
+    assert main(["rerank", str(samples), "--limit", "2", "--evaluator", name(verifier), "--scoring", scoring]) == 1
+    printed = capsys.readouterr()
+    assert "no scores for 2 problems" in printed.err
+    assert json.loads(printed.out.splitlines()[0])["confidence_kind"] == "vote share"
+    result = solved(verifier, scoring=scoring)
+    assert (result.answer, result.strategy, result.degraded) == ("6", "maj1", True)
+
+
+@pytest.mark.parametrize("workers", [[], ["--workers", "1"]])
+def test_rerank_pays_for_no_verdict_twice(verifier, samples, tmp_path, workers):
+    """The judge answers 50 calls, in the middle of a problem, and then nothing."""
+    verifier.reply = lambda body: judge(body) if num_calls(verifier) <= 50 else {"hangs": True}
+    output = tmp_path / "out.jsonl"
+    command = [
+        "rerank",
+        str(samples),
+        "--limit",
+        "3",
+        "--evaluator",
+        name(verifier),
+        "--scoring",
+        "all",
+        "-o",
+        str(output),
+        *workers,
+    ]
+    with subprocess.Popen([sys.executable, "-m", "quorum", *command]) as killed:
+        wait_until(lambda: sum(path.read_text().count("\n") for path in tmp_path.rglob("*.journal")) == 50)
+        killed.kill()
+    wait_until(lambda: not verifier.num_hanging)
+    with ChatServer(judge).running() as moved:
+        command[command.index(name(verifier))] = name(moved)
+        for _ in range(2):
+            assert main(command) == 0
+            assert num_calls(moved) == 3 * NUM_ALL - 50
+    assert [row["answer"] for row in read(output)] == ["5"] * 3
+
+
+def test_a_timeout_names_the_status_of_a_judge(verifier):
+    texts = count()
+    with (
+        ChatServer(lambda body: {"content": TEXTS[next(texts) % 8]}).running() as model,
+        serving("--generator", model.url, "--evaluator", name(verifier), "--n", "8") as url,
+    ):
+        verifier.reply = lambda body: {"status": 429, "content": "slow down"}
+        body = json.dumps({"question": QUESTION, "timeout_s": 4}).encode()
+        with urllib.request.urlopen(
+            urllib.request.Request(f"{url}/solve", body, {"content-type": "application/json"})
+        ) as response:
+            result = json.load(response)
+    assert (result["answer"], result["degraded"]) == ("6", True)
+    assert "status 429" in " ".join(result["notes"])
+
+
+def test_solve_counts_unanswered_problems_and_resumes_at_another_port(tmp_path, capsys):
+    problems = tmp_path / "problems.csv"
+    problems.write_text("problem,answer\nEasy?,5\nHard?,5\n")
+    command = ["solve", "-i", str(problems), "-o", str(tmp_path / "out.jsonl"), "--n", "1", "--max-tokens", "9"]
+    fails = ChatServer(lambda body: {"status": 400, "content": "no"} if "Hard" in str(body) else {"content": "5"})
+    with fails.running() as first, ChatServer(lambda body: {"content": "No idea at all."}).running() as second:
+        assert main([*command, "--generator", first.url]) == 1
+        assert main([*command, "--generator", second.url]) == 0
+    assert "2 problems, 1 of 2 answers correct" in capsys.readouterr().err
+    problems.write_text("problem,answer\n")
+    assert main(command) == 2

@@ -12,7 +12,6 @@ import pytest
 from quorum.cli import main
 from quorum.installation import install_command
 from quorum.loading.serving import NamedModels
-from quorum.server.settings import ServeSettings
 from tests.processes import HANGS_S, wait_until
 from tests.tiny_models import save_tiny_model
 
@@ -69,7 +68,7 @@ def test_a_damaged_model_is_an_error(tmp_path: Path) -> None:
     folder = save_tiny_model(tmp_path / "model")
     (folder / "model.safetensors").write_bytes(b"no weights")
     with pytest.raises(Exception, match="deserializing header"):
-        NamedModels(str(folder), None, "cpu", ServeSettings().sampling)()
+        NamedModels(str(folder), None)()
 
 
 def test_serves_a_real_model(tmp_path: Path) -> None:

@@ -22,6 +22,7 @@ import aiohttp
 import truststore
 
 from quorum.errors import InputError, Unavailable
+from quorum.models.caller import CALLER
 from quorum.models.protocols import ErrorReply
 from quorum.models.remote.api_keys import headers_for, keep_secret, origin, without_secrets
 from quorum.models.remote.errors import Disconnected, asked_wait_s, body_of, one_line
@@ -98,6 +99,8 @@ class Connection:
         """
         try:
             async with await self._response(url, body) as response:
+                if (response.status >= 500 or response.status in TEMPORARY) and (caller := CALLER.get()):
+                    caller.last_status = response.status
                 if response.status >= 300:
                     text = without_secrets((await response.read()).decode(errors="replace"))
                     raise ErrorReply(response.status, text, {k.lower(): v for k, v in response.headers.items()})
@@ -191,6 +194,10 @@ def _proxy(url: str) -> str | None:
     proxy = proxies.get(scheme) or proxies.get("all")
     if not proxy or urllib.request.proxy_bypass(f"{host}:{port}"):
         return None
+    if proxy.lower().startswith("socks"):
+        raise InputError(
+            f"SOCKS proxies are not supported. Name an HTTP proxy in {scheme.upper()}_PROXY, or add {host} to NO_PROXY."
+        )
     return proxy if "://" in proxy else f"http://{proxy}"
 
 

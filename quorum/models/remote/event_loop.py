@@ -4,39 +4,17 @@ import asyncio
 import contextlib
 import os
 import threading
-from collections.abc import Coroutine, Iterable, Iterator
-from concurrent.futures import CancelledError, Future, wait
-from contextvars import ContextVar
+from collections.abc import Coroutine, Iterable
+from concurrent.futures import Future, wait
 from typing import Any, TypeVar
 
-from quorum.models.slots import Slots
+from quorum.models.caller import CALLER
 from quorum.runs.threads import LOOK_UP_S
 
 Result = TypeVar("Result")
 
-CALLER: ContextVar[Slots | None] = ContextVar("caller", default=None)  # see `as_caller`; tasks inherit it
 _loops: dict[int, asyncio.AbstractEventLoop] = {}  # by process, because a fork does not copy threads
 _lock = threading.Lock()
-
-
-@contextlib.contextmanager
-def as_caller(caller: Slots) -> Iterator[None]:
-    """Make the requests of this thread those of one caller, such as a client of `quorum serve`.
-
-    Callers share a server's connections equally. `caller.cancel()` ends all of its requests, and the thread that waits
-    for them gets a `concurrent.futures.CancelledError`.
-    """
-    token = CALLER.set(caller)
-    try:
-        yield
-    finally:
-        CALLER.reset(token)
-
-
-def check_caller() -> None:
-    """Raise CancelledError if this thread's caller was cancelled."""
-    if (caller := CALLER.get()) is not None and caller.is_cancelled:
-        raise CancelledError
 
 
 def event_loop() -> asyncio.AbstractEventLoop:

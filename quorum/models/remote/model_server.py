@@ -11,7 +11,14 @@ from typing import Any
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.models.protocols import ErrorReply, Request, SamplingParams
 from quorum.models.remote.connection import Connection, json_or_text
-from quorum.models.remote.dialects import TOP_LOGPROBS, Dialect, from_ollama, needs_openai_api, ollama_request
+from quorum.models.remote.dialects import (
+    OTHER_NAMES,
+    TOP_LOGPROBS,
+    Dialect,
+    from_ollama,
+    needs_openai_api,
+    ollama_request,
+)
 from quorum.models.remote.errors import (
     NO_RAW_PROMPT,
     NO_SUCH_ENDPOINT,
@@ -32,6 +39,7 @@ IGNORES_SEED = f"the server ignores `seed`, {NO_SEED} SGLang needs --enable-dete
 SHORT_REQUEST = Request("Invent a short math problem.", (0,))
 NUM_PROBE_TOKENS = 8
 HEALTH_TIMEOUT_S = 5.0
+_BY_VALUE = frozenset(("temperature", "top_p", "top_k", "min_p", "presence_penalty"))  # may be refused for a value
 _NO_MODEL = re.compile(r"not a valid model|model .*(not exist|not found)", re.IGNORECASE)
 
 
@@ -69,6 +77,7 @@ class ModelServer:
         self._sampling = Dialect(chat=chat is not False, may_switch=chat is None)
         # Label requests start with plain text: evaluators are trained on it, and only this endpoint echoes prompts.
         self._scoring = Dialect(chat=chat is True, may_switch=chat is None)
+        self._refused: dict[str, float] = {}  # the last value that the server has refused, for fields in _BY_VALUE
         self._announced: frozenset[str] = frozenset()
         self._identified: Once[ServerKind] = Once()
         self._reasons: Once[bool] = Once()
@@ -179,6 +188,8 @@ class ModelServer:
     async def forward(self, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]) -> None:
         """Pass a chat request on, and hand over its reply or the events of its stream; see `Forwarder`."""
         url, body = f"{self.url}/chat/completions", {**body, "model": await self.model()}
+        if "max_tokens" in body and "max_tokens" in self._sampling.renamed:
+            body.setdefault(OTHER_NAMES["max_tokens"], body.pop("max_tokens"))
         stream = ReplyStream()
         stream.begin()
         async with self._reader.watched(stream), self._connection.open(url, body) as response:
@@ -208,8 +219,10 @@ class ModelServer:
         stream: ReplyStream | None = None,
     ) -> tuple[Reply, Dialect]:
         with translated_errors(self.url, has_system=any(role == "system" for role, _ in request.messages)):
+            refused = {name for name, value in self._refused.items() if getattr(params, name) == value}
             while True:
-                dialect = self._sampling
+                shared = self._sampling
+                dialect = replace(shared, left_out=shared.left_out | refused) if refused else shared
                 asked = replace(dialect, chat=False) if request.is_raw else dialect
                 body = asked.sampling(request, params, seed=seed, limit=limit, stream=stream is not None)
                 try:
@@ -217,9 +230,12 @@ class ModelServer:
                 except ErrorReply as error:
                     if request.is_raw and error.status in NO_SUCH_ENDPOINT:
                         raise RequestRejected(f"{self.url}: {NO_RAW_PROMPT}") from error
-                    if self._sampling is dialect:  # else another request has met the same error
+                    if self._sampling is shared:  # else another request has met the same error
                         corrected = await self._corrected(dialect, error, extra=params.extra_body)
-                        self._sampling = corrected if self._sampling is dialect else self._sampling
+                        refused |= corrected.left_out & _BY_VALUE
+                        self._refused |= {name: getattr(params, name) for name in refused}
+                        if self._sampling is shared:
+                            self._sampling = replace(corrected, left_out=corrected.left_out - _BY_VALUE)
                 else:
                     self._reader.thinks_in_silence |= reply.hides_reasoning
                     await self._announce(dialect)

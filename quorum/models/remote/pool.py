@@ -14,9 +14,9 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from quorum.errors import InputError, Unavailable
+from quorum.models.caller import CALLER
 from quorum.models.remote.connection import pause_s
 from quorum.models.remote.errors import RateLimited, RequestFailed, RequestRejected
-from quorum.models.remote.event_loop import CALLER
 from quorum.models.remote.model_server import ModelServer
 from quorum.models.remote.pace import Pace
 

@@ -115,6 +115,7 @@ def _tool_call(call: Mapping[str, Any]) -> ToolCall:
         id=str(call.get("id") or ""),
         name=str(function.get("name") or ""),
         arguments=arguments if isinstance(arguments, str) else json.dumps(arguments),
+        extra_content=call.get("extra_content"),
     )
 
 

@@ -10,8 +10,9 @@ from queue import Empty, SimpleQueue
 from typing import Protocol, runtime_checkable
 
 from quorum.errors import QuorumError, Unavailable
+from quorum.models.caller import check_caller
 from quorum.models.protocols import Completion, Request, SamplingParams
-from quorum.models.remote.event_loop import check_caller, event_loop, submit
+from quorum.models.remote.event_loop import event_loop, submit
 from quorum.models.slots import SampleQueue
 from quorum.runs.threads import LOOK_UP_S
 

@@ -115,6 +115,7 @@ class ReplyStream:
         self._logprobs, self._token_lengths = array("d"), array("I")
         self._last_tokens: deque[Any] = deque(maxlen=NUM_LAST_TOKENS)
         self._tool_calls: dict[object, dict[str, Any]] = {}
+        self._details: list[dict[str, Any]] = []
         self.usage: Mapping[str, Any] = {}
         self.finish_reason: str | None = None
         self.num_characters = 0
@@ -156,6 +157,8 @@ class ReplyStream:
                 self._on_text(piece)
         if delta and delta.get("tool_calls"):
             self._add_tool_calls(delta["tool_calls"])
+        if delta and delta.get("reasoning_details"):
+            self._add_details(delta["reasoning_details"])
         if logprobs := choice.get("logprobs"):
             self._add_tokens(logprobs)
         self.finish_reason = choice.get("finish_reason") or self.finish_reason
@@ -166,6 +169,7 @@ class ReplyStream:
             "content": self._text.decode(errors=_SURROGATES),
             self._reasoning_field: self._reasoning.decode(errors=_SURROGATES),
             "tool_calls": list(self._tool_calls.values()),
+            "reasoning_details": self._details,
         }
         choice = {"message": message, "finish_reason": self.finish_reason, "logprobs": {"content": self._last_tokens}}
         body = {"choices": [choice], "usage": self.usage}
@@ -177,6 +181,17 @@ class ReplyStream:
                 self._logprobs.append(token["logprob"])
             self._token_lengths.append(len(token["token"]))
             self._last_tokens.append(token)
+
+    def _add_details(self, pieces: list[Mapping[str, Any]]) -> None:
+        """Join OpenRouter's pieces of one block of reasoning, because its signature holds only for the whole text."""
+        for piece in pieces:
+            last = self._details[-1] if self._details else None
+            if last is None or "data" in piece or any(piece.get(key) != last.get(key) for key in ("type", "index")):
+                self._details.append(dict(piece))
+                continue
+            for key, value in piece.items():
+                if value:
+                    last[key] = (last.get(key) or "") + value if key in ("text", "summary") else value
 
     def _add_tool_calls(self, pieces: list[Mapping[str, Any]]) -> None:
         """Pieces of one call have the same index. Gemini and Ollama send whole calls, without one."""

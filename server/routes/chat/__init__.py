@@ -35,8 +35,9 @@ router = APIRouter(route_class=JsonRoute, tags=["OpenAI"])
 async def chat(request: Request, body: ChatRequest) -> Response:
     """Samples several replies and returns the one that they agree on, like `/v1/solve`.
 
-    - Samples vote by their final answer; with `response_format` by their JSON value; with `tools` by their calls.
-    - If none has an answer, one whole reply is returned, and `quorum.voted` is false.
+    - Samples vote by their final answer; with `response_format` or `tools`, by what their JSON concludes.
+    - Temperature 0 votes with a fixed seed. Other requests without a `seed` get fresh samples.
+    - If none has an answer and no two agree, one whole reply is returned, and `quorum.voted` is false.
     - The response has one choice. `n` is the number of samples for it, and `usage` counts them all.
     - If the answer is withheld, `content` is null and `refusal` says why.
     - A stream shows its progress in `reasoning_content`, then the chosen reply. Its last choice comes with `quorum`.

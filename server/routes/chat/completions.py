@@ -15,14 +15,17 @@ from quorum.server.defaults import sample_size, solve_timeout_s
 from quorum.server.engine import Event
 from quorum.server.engine.process import next_event
 from quorum.server.errors import retry_later
+from quorum.server.routes.chat import tool_turns
 from quorum.server.routes.chat.request import ChatRequest
 from quorum.server.routes.solve import QuestionRun
 from quorum.server.service import Service
-from quorum.server.settings import NO_STOP
+from quorum.solving.options import NONE
 
 MODEL = "quorum"
 CHUNK = 200  # characters per part of a stream
-NOT_VOTED = "No sample has a final answer, so nothing was voted on. This is the reply of one sample."
+NOT_VOTED = "The samples have no final answer and no common reply, so nothing was voted on. This is one of them."
+ONE_SAMPLE = "There is only one sample, so nothing was voted on."
+NO_TOOLS = "This generator cannot call `tools`"
 _ABOUT = (
     *("id", "answer", "confidence", "confidence_kind", "abstained", "strategy", "clusters", "notes", "degraded"),
     *("stopped", "usage", "cached"),
@@ -55,9 +58,14 @@ class ChatCompletion(Protocol):
 def chat_completion(service: Service, context: RequestContext, body: ChatRequest) -> ChatCompletion:
     """The completion that the request's `model` asks for."""
     is_direct = body.model != MODEL and body.model == service.engine.models.get("generator")
+    notes = []
+    if body.tools and not service.engine.sampling.get("calls_tools"):
+        if body.needs_tools:
+            raise HTTPException(422, f"{NO_TOOLS}. Use a generator behind a URL, or leave them out.")
+        body, notes = body.model_copy(update={"tools": []}), [f"{NO_TOOLS}, so it did not see them."]
     if is_direct and service.engine.sampling.get("forwards"):
         return ForwardedCompletion(service, context, body)
-    return SampledCompletion(service, context, body, is_direct=is_direct)
+    return SampledCompletion(service, context, body, is_direct=is_direct, notes=notes)
 
 
 class SampledCompletion:
@@ -69,15 +77,26 @@ class SampledCompletion:
 
     shows_progress = True
 
-    def __init__(self, service: Service, context: RequestContext, body: ChatRequest, *, is_direct: bool) -> None:
+    def __init__(
+        self, service: Service, context: RequestContext, body: ChatRequest, *, is_direct: bool, notes: list[str]
+    ) -> None:
         if reason := body.why_no_vote():
             raise HTTPException(422, reason)
-        question = body.as_solve_request()
-        chat: dict[str, Any] = {"earlier": body.earlier, "options": body.generator_options(), "is_direct": is_direct}
+        question = body.as_solve_request(is_greedy=is_direct or service.engine.sampling["temperature"] == 0)
+        chat: dict[str, Any] = {
+            "earlier": body.earlier,
+            "options": body.generator_options(),
+            "is_direct": is_direct,
+            "notes": notes,
+        }
+        self._turns, self._conversation = service.tool_turns, [context.caller.name, body.first_question]
         if body.is_structured:
-            chat["messages"] = [message.for_samples() for message in body.messages]
+            chat["messages"] = [
+                tool_turns.restored(self._turns, message.for_samples(), conversation=self._conversation)
+                for message in body.messages
+            ]
         if is_direct:
-            question = question.model_copy(update={"n": 1, "strategy": VOTE, "stop": NO_STOP})
+            question = question.model_copy(update={"n": 1, "strategy": VOTE, "stop": NONE})
         self._run = QuestionRun(service, context, question, chat=chat)
         self._has_usage = body.stream_options is not None and body.stream_options.include_usage
         self.model = str(service.engine.models.get("generator"))
@@ -85,7 +104,12 @@ class SampledCompletion:
 
     async def whole(self) -> dict[str, Any]:
         answer = await self._run.solve()
-        choice = {"index": 0, "message": _message(answer), "logprobs": None, "finish_reason": _finish_reason(answer)}
+        choice = {
+            "index": 0,
+            "message": self._message(answer),
+            "logprobs": None,
+            "finish_reason": _finish_reason(answer),
+        }
         fields = {"object": "chat.completion", "choices": [choice], "usage": _usage(answer), "quorum": _about(answer)}
         return {**self._head, **fields}
 
@@ -100,17 +124,27 @@ class SampledCompletion:
                 if event == "candidate":  # without its answer, which may be withheld
                     num_finished += 1
                     yield self._chunk({"reasoning_content": f"{num_finished} of {samples} finished.\n"})
+                elif event == "round":
+                    num_finished = 0
+                    yield self._chunk({"reasoning_content": f"Drawing {samples}.\n"})
                 elif event == "done":
                     for chunk in self._reply_chunks(fields):
                         yield chunk
                 else:
                     yield None
 
-    def _reply_chunks(self, answer: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+    def _message(self, answer: Mapping[str, Any]) -> dict[str, Any]:
         message = _message(answer)
-        for name in ("reasoning_content", "content", "refusal"):
+        tool_turns.remember(self._turns, message, conversation=self._conversation)
+        return message
+
+    def _reply_chunks(self, answer: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+        message = self._message(answer)
+        for name in ("reasoning_content", "reasoning", "content", "refusal"):
             text = message.get(name) or ""
             yield from (self._chunk({name: text[start : start + CHUNK]}) for start in range(0, len(text), CHUNK))
+        if details := message.get("reasoning_details"):
+            yield self._chunk({"reasoning_details": details})
         for index, call in enumerate(message.get("tool_calls", ())):
             yield self._chunk({"tool_calls": [{"index": index, **call}]})
         yield {**self._chunk({}, finish_reason=_finish_reason(answer)), "quorum": _about(answer)}
@@ -133,10 +167,11 @@ def _message(answer: Mapping[str, Any]) -> dict[str, Any]:
                 "id": call["id"] or f"call_{answer['request_id']}_{index}",
                 "type": "function",
                 "function": _function(call),
+                **({"extra_content": call["extra_content"]} if call["extra_content"] else {}),
             }
             for index, call in enumerate(reply["tool_calls"])
         ]
-        return {**message, "content": reply["text"] or None, "tool_calls": calls}
+        return {**message, "content": reply["text"] or None, "tool_calls": calls, **reply["provider_fields"]}
     return {**message, "reasoning_content": reply["reasoning"]} if reply["reasoning"] else message
 
 
@@ -160,9 +195,10 @@ def _usage(answer: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _about(answer: Mapping[str, Any]) -> dict[str, Any]:
-    about = {**{name: answer[name] for name in _ABOUT}, "voted": bool(answer["clusters"])}
+    is_alone = answer["usage"]["num_samples"] == 1
+    about = {**{name: answer[name] for name in _ABOUT}, "voted": bool(answer["clusters"]) and not is_alone}
     if answer["reply"] is not None and not about["voted"]:
-        about["notes"] = [NOT_VOTED, *answer["notes"]]
+        about["notes"] = [ONE_SAMPLE if is_alone else NOT_VOTED, *answer["notes"]]
     return about
 
 

@@ -1,34 +1,33 @@
 """The body of a chat request: its conversation, the options of the vote, and those for the generator."""
 
 import json
+import re
+import secrets
 from itertools import groupby
 from operator import itemgetter
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import ConfigDict, Field, StringConstraints, model_validator
+from pydantic import ConfigDict, Field, StringConstraints, field_validator, model_validator
 
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, VOTE
+from quorum.models.replies import provider_fields
+from quorum.reranking.strategies import VOTE
 from quorum.server.routes import (
+    MAX_SEED,
     MAX_TEXT,
     Body,
-    K,
-    MaxRisk,
     MaxTokens,
     NumSamples,
-    Scoring,
-    Seed,
     Stop,
-    StrategyName,
     Temperature,
     Text,
     Timeout,
-    TopN,
-    TopP,
+    VoteOptions,
 )
 from quorum.server.routes.solve import SolveRequest
+from quorum.solving.options import OPTIONS
 
 MAX_MESSAGES = 2048
-VOTE_OPTIONS = frozenset(("strategy", "k", "top_n", "max_risk", "scoring", "timeout_s", "stop_rule"))
+VOTE_OPTIONS = frozenset((*VoteOptions.model_fields, "timeout_s", "stop_rule"))
 _SAMPLING = frozenset(("n", "temperature", "top_p", "max_tokens", "max_completion_tokens", "seed"))
 _DELIVERY = frozenset(("model", "messages", "stream", "stream_options", "logprobs", "top_logprobs"))
 # These do not change a reply, so a generator that does not know them can do without.
@@ -40,6 +39,7 @@ _REFUSED = frozenset(
     "best_of use_beam_search n_cmpl n_predict max_new_tokens options prompt chat_template kv_transfer_params api_base "
     "base_url api_key extra_body extra_headers fallbacks models tokenize".split()
 )
+_PROGRESS = re.compile(r"\A(?:(?:Drawing|\d+ of) (?:up to )?\d+ samples?(?: finished)?\.\n)+")  # of our own streams
 
 Name = Annotated[str, StringConstraints(max_length=256)]
 Penalty = Annotated[float, Field(ge=-2, le=2)]
@@ -58,6 +58,20 @@ class TextPart(Part):
     text: Text
 
 
+def only_text(content: Any) -> Any:
+    """Refuse other parts of a message by their name."""
+    for part in content if isinstance(content, list) else ():
+        for kind, name in (
+            ("image", "Images are"),
+            ("audio", "Audio is"),
+            ("file", "Files are"),
+            ("video", "Video is"),
+        ):
+            if isinstance(part, dict) and kind in str(part.get("type")):
+                raise ValueError(f"{name} not supported. Send only text.")
+    return content
+
+
 class ChatMessage(Part):
     """One message of the conversation."""
 
@@ -66,8 +80,12 @@ class ChatMessage(Part):
     name: Annotated[str, StringConstraints(max_length=64)] | None = None
     refusal: Text | None = None
     reasoning_content: Text | None = None
+    reasoning: Any = None
+    reasoning_details: Any = None
     tool_calls: list[dict[str, Any]] | None = None
     tool_call_id: Name | None = None
+
+    _check_content = field_validator("content", mode="before")(only_text)
 
     @property
     def text(self) -> str:
@@ -80,8 +98,12 @@ class ChatMessage(Part):
         return "system" if self.role == "developer" else self.role
 
     def for_samples(self) -> dict[str, Any]:
-        """The message in the form that all model servers read. Its reasoning was our progress, and is left out."""
+        """The message in the form that all model servers read. Only one with calls keeps its reasoning."""
         fields = {name: value for name in ("name", "tool_calls", "tool_call_id") if (value := getattr(self, name))}
+        if self.tool_calls:
+            fields |= provider_fields(
+                {**vars(self), "reasoning_content": _PROGRESS.sub("", self.reasoning_content or "")}
+            )
         return {"role": self.template_role, "content": self.text, **fields}
 
 
@@ -92,7 +114,7 @@ class StreamOptions(Part):
     include_obfuscation: bool = False
 
 
-class ChatRequest(Body):
+class ChatRequest(VoteOptions):
     """A conversation. Options that are not listed here go to the model server.
 
     `stop_rule` is the `stop` of `/v1/solve`.
@@ -106,12 +128,14 @@ class ChatRequest(Body):
         None, description="Number of replies to sample. A vote always has one choice, and 1 means the default."
     )
     temperature: Temperature | None = None
-    top_p: TopP | None = None
+    top_p: Annotated[float, Field(ge=0, le=1)] | None = None
     top_k: Annotated[int, Field(ge=-1, lt=2**31)] | None = None
     min_p: Annotated[float, Field(ge=0, le=1)] | None = None
     max_tokens: MaxTokens | None = None
     max_completion_tokens: MaxTokens | None = None
-    seed: Seed | None = None
+    seed: Annotated[int, Field(ge=-(2**63), lt=2**64)] | None = Field(
+        None, description="Without one, or with -1, the samples are fresh."
+    )
     stop: Name | Annotated[list[Name], Field(max_length=64)] | None = None
     frequency_penalty: Penalty | None = None
     presence_penalty: Penalty | None = None
@@ -123,11 +147,6 @@ class ChatRequest(Body):
     stream_options: StreamOptions | None = None
     user: Name | None = None
     store: Literal[False, True] | None = None
-    strategy: StrategyName | None = None
-    k: K = DEFAULT_K
-    top_n: TopN = DEFAULT_TOP_N
-    max_risk: MaxRisk | None = None
-    scoring: Scoring | None = None
     stop_rule: Stop | None = None
     timeout_s: Timeout | None = None
 
@@ -135,9 +154,11 @@ class ChatRequest(Body):
     def _check(self) -> Self:
         if refused := sorted(_REFUSED.intersection([*(self.model_extra or ()), *(self.chat_template_kwargs or ())])):
             raise ValueError(f"`{refused[0]}` is not supported. Remove it.")
+        if fixed := sorted(OPTIONS.keys() & (self.model_extra or ())):
+            raise ValueError(f"This route does not take `{fixed[0]}`. Set it in the server's settings.")
         if len(self.question) > MAX_TEXT:
             raise ValueError(f"The last user message must be at most {MAX_TEXT} characters.")
-        calls = [message.tool_calls for message in self.messages]
+        calls = [(message.tool_calls, message.reasoning, message.reasoning_details) for message in self.messages]
         json.dumps([self.model_extra, self.tools, self.response_format, calls], allow_nan=False)  # raises ValueError
         return self
 
@@ -147,13 +168,21 @@ class ChatRequest(Body):
         return next((message.text for message in reversed(self._said) if message.role == "user"), "")
 
     @property
+    def first_question(self) -> str:
+        return next((message.text for message in self._said if message.role == "user"), "")
+
+    @property
     def earlier(self) -> list[tuple[str, str]]:
-        """Role and text of the messages before the question.
+        """Role and text of the messages before the question, and of system messages after it.
 
         Messages of the same role in a row are joined, since many chat templates require the roles to alternate.
         """
         last = max(i for i, message in enumerate(self._said) if message.role == "user")
-        turns = [(said.template_role, said.text) for said in self._said[:last]]
+        turns = [
+            (said.template_role, said.text)
+            for i, said in enumerate(self._said)
+            if i < last or said.template_role == "system"
+        ]
         return [(role, "\n\n".join(text for _, text in group)) for role, group in groupby(turns, key=itemgetter(0))]
 
     @property
@@ -162,9 +191,18 @@ class ChatRequest(Body):
 
     @property
     def is_structured(self) -> bool:
-        """Whether it involves tools or a format. Its messages then go to the generator without our prompt."""
-        has_calls = any(message.tool_calls or message.role == "tool" for message in self.messages)
-        return has_calls or not {"tools", "response_format"}.isdisjoint(self.generator_options())
+        """Whether it has tools, a format or a begun reply. Its messages then go to the generator without our prompt."""
+        has_begun = [said.role for said in self._said if said.template_role != "system"][-1:] == ["assistant"]
+        return has_begun or self._has_calls or not {"tools", "response_format"}.isdisjoint(self.generator_options())
+
+    @property
+    def needs_tools(self) -> bool:
+        """Whether a model that cannot call its tools is of no use."""
+        return self._has_calls or getattr(self, "tool_choice", None) not in (None, "auto", "none")
+
+    @property
+    def _has_calls(self) -> bool:
+        return any(message.tool_calls or message.role == "tool" for message in self.messages)
 
     def generator_options(self) -> dict[str, Any]:
         """The options that shape each sample, and that `/v1/solve` does not have."""
@@ -185,19 +223,26 @@ class ChatRequest(Body):
         """The body for the model server, when the request passes through."""
         return self.model_dump(exclude=set(VOTE_OPTIONS), exclude_unset=True)
 
-    def as_solve_request(self) -> SolveRequest:
+    def as_solve_request(self, *, is_greedy: bool = False) -> SolveRequest:
         """The same question for `/v1/solve`.
 
-        `n` = 1 means the server's default, because many clients always send it. Temperature 0 draws one sample, and
-        temperatures below 0.01 are rounded up to it. Evaluators have learned from solutions in words, so calls and JSON
-        values get the majority vote unless the request names a strategy.
+        `n` = 1 means the server's default, because many clients always send it. A temperature or `top_p` of 0 asks for
+        a repeatable answer, and gets a vote with the server's temperature and seed. Temperatures below 0.01 are rounded
+        up to it. Evaluators have learned from solutions in words, so calls and JSON values get the majority vote unless
+        the request names a strategy.
+
+        Args:
+            is_greedy: draw one greedy sample for a repeatable answer.
         """
+        repeats = 0 in (self.temperature, self.top_p)
+        own_seed = None if repeats else secrets.randbelow(MAX_SEED)
         given: dict[str, Any] = {
-            "n": 1 if self.temperature == 0 else None if self.n == 1 else self.n,
-            "temperature": max(0.01, self.temperature) if self.temperature else self.temperature,
-            "top_p": self.top_p,
+            "n": None if self.n == 1 else self.n,
+            "temperature": max(0.01, self.temperature) if self.temperature else None,
+            **({"n": 1, "temperature": 0} if repeats and is_greedy else {}),
+            "top_p": self.top_p or None,
             "max_tokens": self.max_completion_tokens or self.max_tokens,
-            "seed": self.seed,
+            "seed": own_seed if self.seed is None or self.seed == -1 else self.seed % (MAX_SEED + 1),
             "stop": self.stop_rule,
             **{name: getattr(self, name) for name in self.model_fields_set & VOTE_OPTIONS - {"stop_rule"}},
             "strategy": self.strategy or (VOTE if self.is_structured else None),

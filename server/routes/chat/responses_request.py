@@ -6,7 +6,7 @@ from fastapi.exceptions import RequestValidationError
 from pydantic import ConfigDict, Field, ValidationError, model_validator
 
 from quorum.server.routes import Body, MaxTokens, Text
-from quorum.server.routes.chat.request import MAX_MESSAGES, ChatRequest, Name, Part
+from quorum.server.routes.chat.request import MAX_MESSAGES, ChatRequest, Name, Part, only_text
 
 _STATEFUL = ("previous_response_id", "conversation", "prompt", "background")
 _IGNORED = ("include", "truncation", "max_tool_calls", "top_logprobs", "stream_options", "store", "metadata")
@@ -41,6 +41,8 @@ class InputItem(Part):
             raise ValueError(
                 "This server stores no responses. Send the item itself; most clients do with `store` false."
             )
+        if isinstance(item, dict):
+            only_text(item.get("content") or item.get("output"))
         if kind == "message" and item.get("role") is None:
             raise ValueError("A message needs a `role`.")
         return {"type": kind} if kind == "reasoning" else item

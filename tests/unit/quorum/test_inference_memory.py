@@ -14,7 +14,6 @@ from quorum.evaluator.reward_models import local as reward_models
 from quorum.loading.models import load_evaluator, scoring_precision
 from quorum.loading.serving import NamedModels
 from quorum.models import loading
-from quorum.models.options import GeneratorOptions
 from quorum.runs.shards import ShardedFile
 from quorum.training.fake_engine import FakeEngine
 from quorum.training.fake_tensors import FakeTensor, TensorCounter
@@ -94,7 +93,7 @@ def test_each_route_loads_one_copy_in_bf16(route, reward_model, weights, tmp_pat
     samples = tmp_path / "samples.jsonl"
     samples.write_text(json.dumps({"id": "a", "sample": 0, "problem": "1 + 1?", "generation": "2"}) + "\n")
     if route == "serve":
-        NamedModels("embedded", reward_model, None, GeneratorOptions())()
+        NamedModels("embedded", reward_model)()
     elif route == "solve":
         assert main(["solve", "What is 1 + 1?", "--n", "2", "--evaluator", reward_model]) == 0
     else:

@@ -207,6 +207,14 @@ class TestClaims:
         ('It ends with "Verdict: correct".\nThat is not true.', None),
         ("My verdict is clear.", None),
         ("", None),
+        ("### Verdict:\nincorrect", "incorrect"),
+        ("Verdict: incorrect\n\nThe right value is 12.", "incorrect"),
+        ("\\[\n\\boxed{\\text{Verdict: correct}}\n\\]", "correct"),
+        ("```\nVerdict: correct\n```", "correct"),
+        ("Verdict: The solution is incorrect.", "incorrect"),
+        ("Verdict: not correct", "incorrect"),
+        ("Verdict: correct method, but incorrect", "incorrect"),
+        ("Verdict: correct, nothing is wrong", "correct"),
     ],
 )
 def test_the_last_verdict_counts(reply: str, verdict: str | None) -> None:

@@ -122,7 +122,8 @@ def test_nemotron_reads_the_output_within_its_reasoning():
     transcript.add(from_server("Easy.\n<tool_call>\n6*7\n</tool_call>\n"))
     transcript.answer(["42"])
     assert first.prompt.endswith("<|im_start|>assistant\n<think>\n")
-    assert transcript.request.prompt == first.prompt + "Easy.\n<tool_call>\n6*7\n</tool_call>\n```output\n42\n```\n"
+    added = "Easy.\n<tool_call>\n6*7\n</tool_call>\n```output\n42\n```\n```system\nRemaining code executions: 7. "
+    assert transcript.request.prompt.startswith(first.prompt + added)
     transcript.add(from_server("So 42.</think>\\boxed{42}"))
     assert extract_answer(transcript.completion.text) == "42"
 

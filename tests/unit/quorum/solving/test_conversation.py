@@ -13,7 +13,7 @@ from quorum.solving.conversation import Conversation
 from quorum.solving.solver import ProblemSolver, SolveOptions
 from quorum.types import Candidate, Problem
 
-JSON, TOOLS = Conversation(wants_json=True), Conversation(has_tools=True)
+JSON, TOOLS = Conversation(wants_json=True), Conversation()
 
 
 @dataclass
@@ -85,3 +85,52 @@ def test_max_risk_withholds_a_reply_without_an_answer():
     selector, samples = make_selector(SelectorOptions()), candidate_set("Go.", [Candidate(0, None, generation="Hi.")])
     assert choose_answer(selector, samples, needs_reply=True).fallback.generation == "Hi."
     assert choose_answer(selector, samples, needs_reply=True, max_risk=0.1).fallback is None
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        '{"steps": [{"explanation": "WHY", "output": "WHY"}], "final_answer": "X"}',
+        '{"why": "WHY", "Answer": "X", "result": "WHY"}',
+        '{"data": {"note": "WHY", "finalAnswer": "X"}}',
+        '{"reasoning": "WHY", "answer": "The answer is X."}',
+    ],
+)
+@pytest.mark.parametrize("kind", ["format", "tool", "prompt"])
+def test_json_votes_on_its_answer_by_equivalence(form, kind):
+    texts = [form.replace("WHY", f"way {i}").replace("X", x) for i, x in enumerate(["3", "3", "1/2", "0.5", "2/4"])]
+    last = solved([(text,) for text in texts] if kind == "tool" else texts, JSON if kind == "format" else TOOLS)
+    assert [len(cluster) for cluster in last.solution.clusters] == [3, 2]
+    assert (last.reply.text or last.reply.tool_calls[0].arguments) in texts[2:]
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        '{"label": "X", "confidence": 0.N}',
+        '```json\n{"label": "X", "comment": "N' + " and so on" * 9 + '"}\n```',
+        "[[ ## result ## ]]\nX\n\n[[ ## confidence ## ]]\n0.N\n\n[[ ## completed ## ]]",
+        "<label>X</label>\n<confidence>0.N</confidence>",
+    ],
+)
+def test_fields_that_explain_do_not_vote(form):
+    replies = [form.replace("X", x).replace("N", n) for x, n in zip(["bad"] * 2 + ["good"] * 3, "99123", strict=True)]
+    assert solved(replies, Conversation()).reply.text in replies[2:]
+
+
+@pytest.mark.parametrize("others", [["I cannot help.", "Say more."], ["It is 381.", "The answer is 381."]])
+def test_tools_vote_by_name_first(others):
+    assert solved([*others, *((f'{{"code": "{name} = 1"}}',) for name in "abc")], TOOLS).reply.tool_calls
+
+
+@pytest.mark.parametrize(
+    "replies",
+    [
+        ["Sydney, founded in 1788.", "It is Canberra.", "It is Canberra."],
+        ["Sydney, founded in 1788.", "It is Canberra.", "Canberra, of course.", "I think Canberra."],
+        ["\\boxed{1788}", "Canberra", "canberra."],
+        ["negative", "positive", "**Positive**"],
+    ],
+)
+def test_a_stray_reply_does_not_beat_those_that_agree(replies):
+    assert solved(replies, Conversation()).reply.text in replies[1:]

@@ -212,10 +212,11 @@ class TestWithEvaluator:
         solver = ProblemSolver(Script([says(5), says(6)]), judge, options=options(2, strategy="maj1"))
         assert solver.solve(PROBLEM).degraded
 
-    def test_input_errors_of_the_evaluator_are_raised(self) -> None:
+    def test_an_evaluator_that_is_set_up_wrongly_does_not_cost_the_samples(self) -> None:
         judge = Verdicts({}, error=InputError("labels merge"))
-        with pytest.raises(InputError, match="labels merge"):
-            ProblemSolver(Script([says(5)]), judge, options=options(1)).solve(PROBLEM)
+        solution = ProblemSolver(Script([says(5)]), judge, options=options(1)).solve(PROBLEM)
+        assert (solution.answer, solution.degraded) == ("5", True)
+        assert "labels merge" in solution.notes[0]
 
 
 class TestFailures:

@@ -134,6 +134,8 @@ def test_answers_cannot_change_the_question() -> None:
         ("I know them all.", None),
         ("It could be yes or no.", None),
         ("", None),
+        ("Yes, at first sight. But one includes 2.\nFinal answer: no", False),
+        ("There is no difference between them.\nYes", True),
     ],
 )
 def test_verdict(reply: str, accepts: bool | None) -> None:

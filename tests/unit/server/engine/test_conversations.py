@@ -1,9 +1,11 @@
 """How the options of a chat request join those of the server."""
 
+import pytest
+
 from quorum.models import SamplingParams
 from quorum.models.prompts import SolutionPrompt
 from quorum.models.scripted import ScriptedEngine
-from quorum.server.engine.conversations import with_chat
+from quorum.server.engine.conversations import is_bare_math, with_chat
 from quorum.solving.solver import SolveOptions
 
 PARAMS = SamplingParams(top_k=20, stop_strings=("ours",), extra_body={"a": 1, "b": 1})
@@ -12,7 +14,7 @@ OPTIONS = SolveOptions(num_samples=2, params=PARAMS, prompt=SolutionPrompt(syste
 
 def joined(name="remote", **chat):
     chat = {"earlier": [], "options": {}, "is_direct": False, **chat}
-    return with_chat(OPTIONS, chat, generator=ScriptedEngine({}, name=name))
+    return with_chat(OPTIONS, chat, question="Go.", generator=ScriptedEngine({}, name=name))
 
 
 def test_a_request_adds_to_the_settings():
@@ -29,3 +31,17 @@ def test_there_is_one_system_message():
 def test_says_what_the_embedded_generator_ignores():
     assert "ignores `stop`" in joined("embedded", options={"stop": ["x"]}).notes[0]
     assert not joined("embedded", options={"presence_penalty": 0.0}).notes
+
+
+@pytest.mark.parametrize("question", ["What is 17 times 23?", "How many divisors has 196?", "Find $x$ if $x^2=4$."])
+def test_only_a_bare_math_question_gets_the_request_for_a_box(question):
+    assert is_bare_math(question, (("system", "You are a helpful assistant."),))
+    for instruction in ("Reply in JSON.", "Only the number.", "\nAnswer:", "End with #### and the result."):
+        assert not is_bare_math(f"{question} {instruction}", ())
+        assert not is_bare_math(question, (("system", instruction),))
+    assert not is_bare_math(question, (("user", "1 + 1?"), ("assistant", "2")))
+
+
+@pytest.mark.parametrize("question", ["Hi!", "Who won in 1998?", "Write a poem on 3 cats and 2 dogs."])
+def test_other_chats_do_not(question):
+    assert not is_bare_math(question, ())

@@ -190,7 +190,8 @@ def test_a_question_may_be_called_a_problem(
         ({}, (None, None)),
         ({"n": 1}, (None, None)),
         ({"n": 8, "temperature": 0.001}, (8, 0.01)),
-        ({"n": 8, "temperature": 0}, (1, 0.0)),
+        ({"n": 8, "temperature": 0}, (8, None)),
+        ({"top_p": 0, "seed": -1}, (None, None)),
     ],
 )
 def test_chat_options_of_typical_clients(options: dict[str, Any], expected: tuple[int | None, float | None]) -> None:

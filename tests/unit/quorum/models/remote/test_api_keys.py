@@ -121,11 +121,11 @@ def test_generator_and_evaluator_get_their_own_keys():
     assert (got_first, got_second) == ({KEY}, {"key-of-the-lab"})
 
 
-@pytest.mark.parametrize("option", ["--generator", "--evaluator"])
-def test_a_key_that_a_server_repeats_is_not_shown(option, capsys):
+@pytest.mark.parametrize(("option", "code"), [("--generator", 2), ("--evaluator", 0)])
+def test_a_key_that_a_server_repeats_is_not_shown(option, code, capsys):
     with served(status=401) as (url, got):
-        assert main(["solve", "3 + 4?", "--n", "2", option, f"{url}#m"]) == 2
-    said = capsys.readouterr().err
+        assert main(["solve", "3 + 4?", "--n", "2", option, f"{url}#m"]) == code
+    said = "".join(capsys.readouterr())
     assert got == {KEY}
     assert KEY not in said
     assert "wrong key ***" in said

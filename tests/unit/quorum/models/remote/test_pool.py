@@ -11,9 +11,10 @@ from typing import Any
 import pytest
 
 from quorum.errors import InputError, Unavailable
+from quorum.models.caller import Caller, as_caller
 from quorum.models.remote import pool as server_pool
 from quorum.models.remote.connection import pause_s
-from quorum.models.remote.event_loop import as_caller, run
+from quorum.models.remote.event_loop import run
 from quorum.models.remote.pool import ServerPool
 from quorum.models.slots import Slots
 
@@ -148,7 +149,7 @@ async def order_of_answers(callers: dict[str, Slots | None]) -> str:
 
 
 def test_the_next_free_connection_goes_to_the_caller_with_the_fewest() -> None:
-    assert run(order_of_answers({"a": Slots(1), "b": Slots(1)})).startswith("aab")
+    assert run(order_of_answers({"a": Caller(), "b": Caller()})).startswith("aab")
 
 
 def test_the_requests_of_one_caller_keep_their_order() -> None:

@@ -8,13 +8,13 @@ import pytest
 
 from quorum.errors import Unavailable
 from quorum.models import Request, SamplingParams
+from quorum.models.caller import Caller, as_caller
 from quorum.models.mixed_sampler import MixedSampler
 from quorum.models.openai_engine import OpenAIEngine
 from quorum.models.protocols import ErrorReply
 from quorum.models.remote import connection, reading
 from quorum.models.remote.connection import Connection
 from quorum.models.remote.errors import SERVER_FAILED
-from quorum.models.remote.event_loop import as_caller
 from quorum.models.remote.stream import ReplyStream
 from quorum.models.slots import Slots
 from tests.processes import wait_until
@@ -93,7 +93,7 @@ class TestFaults:
 
 class TestCancelling:
     def test_a_caller_ends_requests_without_slots(self, server):
-        caller = Slots(1)
+        caller = Caller()
         with as_caller(caller), pytest.raises(CancelledError):
             sampled(OpenAIEngine(server.url), Request(ENDLESS, SEEDS, on_text=lambda *_: caller.cancel()))
         wait_until(lambda: server.num_open == 0)

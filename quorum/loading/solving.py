@@ -1,0 +1,77 @@
+"""From the user's options to loaded models. Python, the commands and the server all take these two steps."""
+
+from dataclasses import dataclass, replace
+from typing import TypeVar
+
+from quorum.loading import models as load
+from quorum.loading.calibration import before_loading, load_calibrations
+from quorum.loading.generation import Generation, generation, generator_options
+from quorum.loading.local import LOCAL, LOCAL_N, is_local, local_race
+from quorum.loading.methods import check_method, critic_name, default_critic
+from quorum.models import Evaluator, Sampler
+from quorum.reranking.options import make_selector
+from quorum.solving.options import NONE, SolverOptions, selector_options
+from quorum.solving.solver import check_rounds, stop_rule
+
+Model = TypeVar("Model")
+
+
+def named_evaluator(generator: object, evaluator: Model | None, method: str | None) -> Model | str | None:
+    """The evaluator to load, with its default filled in. None if there is none, or if the generator criticizes."""
+    if evaluator is not None:
+        return None if evaluator == NONE else evaluator
+    if generator == load.EMBEDDED and load.has_embedded("evaluator"):
+        return load.EMBEDDED
+    return LOCAL if is_local(generator) and critic_name(method) is None else None
+
+
+def resolved_options(
+    generator: str | Sampler, evaluator: str | Evaluator | None, options: SolverOptions
+) -> SolverOptions:
+    """The options with the defaults of these models. Loads no language model.
+
+    Raises:
+        InputError: the options do not work together, or with the models.
+    """
+    named = named_evaluator(generator, evaluator, options.method)
+    names = [name for name in (generator, named) if isinstance(name, str)]
+    load.check_option("--device", options.device, *names)
+    load.check_option("--precision", options.precision if names else None, *names)
+    choosing, stop = selector_options(options, load_calibrations(named)), stop_rule(options)
+    judge = before_loading(named or (critic_name(options.method) if evaluator is None else None))
+    if check_method(options.method, options.rounds, run_code=options.run_code):
+        check_rounds(choosing, stop)
+    elif is_local(generator) and options.stop is None:
+        stop = local_race(choosing, judge)
+    make_selector(choosing, judge, stop=stop, num_samples=options.n)
+    n = LOCAL_N if options.n is None and is_local(generator) else options.n
+    return replace(options, n=n, stop=NONE if stop is None else str(stop))
+
+
+@dataclass(frozen=True)
+class LoadedModels:
+    """A solver's models, and what users should know about them."""
+
+    generator: Sampler
+    evaluator: Evaluator | None
+    generation: Generation
+    notes: tuple[str, ...]
+
+
+def load_models(
+    generator: str | Sampler, evaluator: str | Evaluator | None, options: SolverOptions, *, command: str
+) -> LoadedModels:
+    """Load those that are names. `command` is the one to suggest in notes."""
+    named = named_evaluator(generator, evaluator, options.method)
+    asked, notes = generation(generator, generator_options(vars(options))), list[str]()
+    if isinstance(generator, str):
+        notes += load.notices(generator, named if isinstance(named, str) else None, command=command)
+        precision = load.precision_for(generator, options.precision)
+        generator = load.load_generator(generator, device=options.device, precision=precision, chat=options.chat)
+    if isinstance(named, str):
+        precision = load.precision_for(named, options.precision)
+        named = load.load_evaluator(named, device=options.device, precision=precision, generator=generator)
+        notes += load.evaluator_notes(named)
+    elif evaluator is None:
+        named = default_critic(options.method, generator)
+    return LoadedModels(generator, named, asked, tuple(notes))

@@ -1,0 +1,31 @@
+"""The base of everything that stands in for an evaluator, so that none of them loses a capability."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import TypeVar, cast
+
+from quorum.models.capabilities import criticize, score_problems
+from quorum.models.protocols import CheckingEvaluator, Critique, Evaluator
+
+Result = TypeVar("Result")
+Scores = Iterator[tuple[int, list[float | None]]]
+
+
+class EvaluatorAdapter(ABC):
+    """Has every method of `quorum.models.capabilities`, and passes it through `run`."""
+
+    @abstractmethod
+    def run(self, call: Callable[[Evaluator], Iterable[Result]]) -> Iterator[Result]:
+        """Make a call with the real evaluator, and yield its results."""
+
+    def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
+        return list(self.run(lambda evaluator: evaluator.score(problem, solutions)))
+
+    def score_problems(self, problems: Sequence[tuple[str, Sequence[str]]]) -> Scores:
+        return self.run(lambda evaluator: score_problems(evaluator, problems))
+
+    def check_problems(self, problems: Sequence[tuple[str, Sequence[tuple[str, int]]]]) -> Scores:
+        return self.run(lambda evaluator: cast(CheckingEvaluator, evaluator).check_problems(problems))
+
+    def critiques(self, solutions: Sequence[tuple[str, str]]) -> Iterator[tuple[int, Critique]]:
+        return self.run(lambda evaluator: criticize(evaluator, solutions))

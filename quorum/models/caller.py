@@ -1,0 +1,51 @@
+"""Whom a thread's requests to models belong to, such as one client of `quorum serve`."""
+
+import contextlib
+from collections.abc import Iterator
+from concurrent.futures import CancelledError
+from contextvars import ContextVar
+
+from quorum.errors import QuorumError
+from quorum.models.slots import Slots
+
+
+class Caller(Slots):
+    """Callers share a server's connections equally. `cancel` ends all requests of one, with a `CancelledError`.
+
+    Attributes:
+        limit: the end of the sentence "they did not arrive", if the caller was cancelled because its time is up.
+        last_status: with which a server has last turned down one of its requests for the moment.
+    """
+
+    def __init__(self) -> None:
+        super().__init__(1)
+        self.limit: str | None = None
+        self.last_status: int | None = None
+
+
+CALLER: ContextVar[Caller | None] = ContextVar("caller", default=None)  # tasks inherit it
+
+
+@contextlib.contextmanager
+def as_caller(caller: Caller) -> Iterator[None]:
+    """Make the requests of this thread those of one caller."""
+    token = CALLER.set(caller)
+    try:
+        yield
+    finally:
+        CALLER.reset(token)
+
+
+def check_caller() -> None:
+    """Raise CancelledError if this thread's caller was cancelled."""
+    if (caller := CALLER.get()) is not None and caller.is_cancelled:
+        raise CancelledError
+
+
+def cancelled(what: str) -> QuorumError:
+    """Why the results of this thread's cancelled requests are missing. `what` names them, in the plural."""
+    caller = CALLER.get()
+    if caller is None or caller.limit is None:
+        return QuorumError(f"{what} were cancelled.")
+    cause = f"a model server replied with status {caller.last_status}, and " if caller.last_status else ""
+    return QuorumError(f"{cause}{what} did not arrive {caller.limit}")

@@ -1,0 +1,84 @@
+"""Keep each call of an evaluator as it returns, so that an interrupted run pays only for those under way again."""
+
+import contextlib
+import json
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
+from quorum.models.capabilities import asked_sampler, for_request
+from quorum.runs.resuming import json_hash
+from quorum.samples.write import naming
+
+_REPLY_FIELDS = ("text", "num_tokens", "num_prompt_tokens", "finish_reason", "last_tokens")
+
+
+class PaidCalls:
+    """The results of calls by what was asked, in a file of JSON Lines."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._results: dict[str, Any] = {}
+        for line in path.read_bytes().splitlines() if path.exists() else ():
+            with contextlib.suppress(ValueError):  # it was cut off
+                self._results |= json.loads(line)
+
+    def get(self, *asked: object) -> Any:
+        return self._results.get(json_hash(asked))
+
+    def add(self, result: object, *asked: object) -> None:
+        """The line break comes first, so that a line that was cut off does not spoil the next one."""
+        with naming(self._path), self._path.open("a", encoding="utf-8") as file:
+            file.write("\n" + json.dumps({json_hash(asked): result}))
+
+    def keeping(self, evaluator: Evaluator) -> Evaluator:
+        """The evaluator for one problem. A judge's replies are kept one by one, and another model's scores."""
+        evaluator = for_request(evaluator)
+        if (sampler := asked_sampler(evaluator)) is not None:
+            return for_request(evaluator, _KeptReplies(sampler, self))
+        return _KeptScores(evaluator, self)
+
+
+@dataclass(frozen=True)
+class _KeptReplies:
+    sampler: Sampler
+    calls: PaidCalls
+
+    @property
+    def name(self) -> str:
+        return self.sampler.name
+
+    def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
+        missing: dict[int, list[int]] = {}
+        for number, request in enumerate(requests):
+            for sample, seed in enumerate(request.seeds):
+                if (kept := self.calls.get(request.prompt, seed)) is None:
+                    missing.setdefault(number, []).append(sample)
+                else:
+                    yield Completion(number, sample, **kept)
+        places = list(missing.items())
+        asked = [replace(requests[n], seeds=tuple(requests[n].seeds[i] for i in samples)) for n, samples in places]
+        for reply in self.sampler.sample(asked, params) if asked else ():
+            request, (number, samples) = asked[reply.request], places[reply.request]
+            if reply.finish_reason != "error":
+                self.calls.add(
+                    {name: getattr(reply, name) for name in _REPLY_FIELDS}, request.prompt, request.seeds[reply.sample]
+                )
+            yield replace(reply, request=number, sample=samples[reply.sample])
+
+
+class _KeptScores:
+    def __init__(self, evaluator: Evaluator, calls: PaidCalls) -> None:
+        self._evaluator, self._calls = evaluator, calls
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._evaluator, name)
+
+    def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
+        scores: list[float | None] | None = self._calls.get(problem, solutions)
+        if scores is None:
+            scores = self._evaluator.score(problem, solutions)
+            self._calls.add(scores, problem, solutions)
+        return scores
