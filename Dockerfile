@@ -2,6 +2,7 @@
 #   --build-arg TORCH_INDEX=https://download.pytorch.org/whl/cu130
 # and for training or vLLM with --build-arg EXTRAS=all, or EXTRAS=all,vllm; vLLM needs CUDA 13. Run other commands with
 #   docker run --gpus all --ipc host --no-healthcheck --entrypoint quorum IMAGE train ...
+# --run-code needs namespaces: docker run --security-opt seccomp=unconfined --security-opt apparmor=unconfined
 ARG EXTRAS=api,models,postgres,serve
 
 FROM python:3.11-slim AS build
@@ -25,9 +26,10 @@ RUN case "$EXTRAS" in *vllm*) : > constraints.txt ;; esac \
 
 FROM python:3.11-slim
 ARG EXTRAS
-# DeepSpeed and vLLM compile kernels when they start
-RUN case "$EXTRAS" in *all*|*train*|*vllm*) \
-    apt-get update && apt-get install --yes --no-install-recommends g++ && rm -rf /var/lib/apt/lists/* ;; esac
+# bubblewrap is for --run-code, and libgomp1 for llama.cpp. DeepSpeed and vLLM compile kernels when they start.
+RUN case "$EXTRAS" in *all*|*train*|*vllm*) compiler=g++ ;; esac \
+    && apt-get update && apt-get install --yes --no-install-recommends bubblewrap libgomp1 $compiler \
+    && rm -rf /var/lib/apt/lists/*
 COPY --from=build /opt/quorum /opt/quorum
 RUN useradd --system --create-home --home-dir /var/lib/quorum --uid 10001 quorum
 USER quorum

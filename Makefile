@@ -1,7 +1,7 @@
 VENV := .venv
 STAMP := $(VENV)/.installed
 
-.PHONY: demo serve test test-end-to-end test-gpu install bench results reproduce reproduce-self clean
+.PHONY: demo serve test test-data test-end-to-end test-gpu install bench results reproduce reproduce-self clean
 demo: $(VENV)/.extra-serve  ## report on sample data, and try the server
 	@$(VENV)/bin/quorum demo
 
@@ -11,8 +11,11 @@ serve: $(VENV)/.extra-serve $(VENV)/.extra-local  ## answer questions with a rea
 test: $(STAMP)  ## check format, lint, types and the import rule, and run the unit, property and contract tests
 	scripts/check tests/contract tests/property tests/unit
 
-test-end-to-end: $(STAMP)  ## run commands, servers, browsers, installations and trainings as users do
+test-end-to-end: $(VENV)/.other-projects  ## run commands, servers, browsers, installations and trainings as users do
 	scripts/check tests/end_to_end
+
+test-data: $(STAMP)  ## download the public data and the small models that tests use, into build/
+	$(VENV)/bin/python -m tests.download
 
 test-gpu: $(STAMP)  ## check memory and the papers' recipes on one GPU, and write a page of results; smaller on a CPU
 	$(VENV)/bin/python -m lab.gpu_check
@@ -42,14 +45,18 @@ clean:
 # One extra, without PyTorch.
 $(VENV)/.extra-%: pyproject.toml setup.py constraints.txt
 	@echo "installing the extra $* into $(VENV)"
-	@test -x $(VENV)/bin/pip || python3 -m venv $(VENV)
+	@scripts/make-venv $(VENV)
 	@$(VENV)/bin/pip install --quiet --disable-pip-version-check --constraint constraints.txt --editable '.[$*]'
 	@touch $@
 
-# PyTorch first, because DeepSpeed is built against it.
+# PyTorch first, because DeepSpeed is built against it. With a GPU, its build would ask for the CUDA toolkit.
 $(STAMP): pyproject.toml setup.py constraints.txt
 	@echo "installing into $(VENV), which takes a few minutes"
-	python3 -m venv $(VENV)
+	scripts/make-venv $(VENV)
 	$(VENV)/bin/pip install --quiet --constraint constraints.txt setuptools wheel torch
-	$(VENV)/bin/pip install --quiet --constraint constraints.txt --no-build-isolation --editable '.[dev]'
+	DS_IGNORE_CUDA_DETECTION=1 $(VENV)/bin/pip install --quiet --constraint constraints.txt --no-build-isolation --editable '.[dev]'
 	touch $(STAMP) $(VENV)/.extra-serve $(VENV)/.extra-local
+
+$(VENV)/.other-projects: $(STAMP) tests/requirements.txt
+	$(VENV)/bin/pip install --quiet --constraint constraints.txt --requirement tests/requirements.txt
+	touch $@

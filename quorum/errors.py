@@ -111,6 +111,8 @@ def explanation(error: ImportError, *, needed_extra: str | None = None) -> str |
     """
     from quorum.installation import INCLUDED, extra_with, install_command  # slow to import
 
+    if "libgomp.so" in str(error):
+        return "the system's OpenMP library is missing. Run: sudo apt-get install libgomp1 (or dnf install libgomp)"
     package = (error.name or "").partition(".")[0]
     extra = extra_with(package) if isinstance(error, ModuleNotFoundError | ExplainedImportError) else None
     if extra in INCLUDED.get(needed_extra, ()):

@@ -64,7 +64,7 @@ def install_command(extra: str | None = None) -> str:
     if re.fullmatch(r"archive-v\d+", prefix.resolve().parent.name):  # where uvx keeps its environments
         return f"uvx --from {_requirement(origin, _with_installed(extra))} quorum {shlex.join(sys.argv[1:])}"
     editable = "-e " if origin.get("dir_info", {}).get("editable") else ""
-    return f"{_pip()} {editable}{_requirement(origin, [extra] if extra else [])}"
+    return f"{pip_command()} {editable}{_requirement(origin, [extra] if extra else [])}"
 
 
 def local_model_command(command: str, *arguments: str) -> str:
@@ -81,7 +81,7 @@ def _metadata(name: str) -> str | None:
         return None
 
 
-def _pip() -> str:
+def pip_command() -> str:
     """The start of a command that installs into this environment, which need not be the active one."""
     python = shlex.quote(sys.executable)
     if (_metadata("INSTALLER") or "").strip() == "uv":

@@ -1,4 +1,4 @@
-"""Settings of all tests: none fails because a machine is slow."""
+"""Settings of all tests: none fails because a machine is slow or small, and CI skips none by accident."""
 
 import os
 from collections.abc import Iterator
@@ -9,13 +9,58 @@ from hypothesis import HealthCheck, settings
 
 from quorum import terminal
 from quorum.models import speed
+from quorum.models.memory import GIB, available_bytes
+from quorum.runs.pool import num_workers
 from quorum.runs.ranks import PRELOAD
+from tests.conditions import ACCEPTED_SKIPS, FOLDERS
+
+WORKER_BYTES, MAX_WORKERS = 3 * GIB, 8
+
+for variable, folder in FOLDERS.items():
+    if folder.is_dir():
+        os.environ.setdefault(variable, str(folder))
+os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # keeps Ray on the loopback address; read when it is imported
+os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
 
 settings.register_profile("any machine", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("any machine")
 
 terminal.SLOW_S = terminal.LINE_EVERY_S = 1e6  # before there are messages about progress
 speed.ENOUGH_S = 1e6  # before a solution gets fewer samples
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_auto_num_workers():
+    return max(1, min(num_workers(), available_bytes() // WORKER_BYTES, MAX_WORKERS))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport():
+    return _failed_if_skipped((yield))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report():
+    return _failed_if_skipped((yield))
+
+
+def _failed_if_skipped(report):
+    is_skip = report.skipped and isinstance(report.longrepr, tuple)
+    if is_skip and os.environ.get("CI") and not ACCEPTED_SKIPS.search(reason := report.longrepr[2]):
+        report.outcome, report.longrepr = "failed", f"{reason}. CI accepts only the reasons in tests/conditions.py."
+    return report
+
+
+@pytest.fixture(scope="module")
+def private_ray(tmp_path_factory):
+    """Ray, kept on this machine. Without a cluster's settings in the home folder, it asks which cloud it runs in."""
+    ray, home = pytest.importorskip("ray"), tmp_path_factory.mktemp("home")
+    (home / "ray_bootstrap_config.yaml").write_text("provider: {type: local}\n")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("HOME", str(home))
+        patch.setenv("RAY_ADDRESS", "local")  # not a cluster that happens to be running
+        yield ray
+        ray.shutdown()
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -27,8 +27,6 @@ nineteen twenty thirty forty fifty sixty seventy eighty ninety hundred
 """.split()
 )
 _BY_ZERO = re.compile(r"(?:/|÷|\bby)\s*(?:0+|zero)(?!\w|[.,]\d)")
-# "Mia has 7 fewer than Leo. How many does Leo have?" has only known phrases, but the models learned the reverse.
-_ASKS_BACKWARDS = re.compile(r"\b(?:than|as) ([A-Z]\w+)[.,][^.?]{0,200}\b(?:does|did|is) \1\b[^.?]{0,40}\??$")
 Phrase = tuple[str, ...]
 
 
@@ -96,7 +94,9 @@ def is_familiar(question: str, known: frozenset[Phrase]) -> bool:
 
 def is_learned_story(question: str, known: frozenset[Phrase]) -> bool:
     """Whether all of a story is in a wording that the model for stories learned."""
-    return new_share(question, known) == 0 and not _ASKS_BACKWARDS.search(question.strip())
+    from quorum.embedded.wordings import has_learned_wording  # slow to import
+
+    return new_share(question, known) == 0 and has_learned_wording(question)
 
 
 def too_large(question: str, known: frozenset[Phrase], limits: Mapping[Phrase, float]) -> float | None:

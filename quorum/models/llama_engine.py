@@ -1,6 +1,7 @@
 """`--generator local`: a small open model on llama.cpp, behind the client for servers. Needs the `local` extra."""
 
 import json
+import shutil
 import sys
 import threading
 from collections.abc import Iterator, Sequence
@@ -11,6 +12,7 @@ from pathlib import Path
 import xllamacpp
 
 from quorum.errors import QuorumError
+from quorum.installation import pip_command
 from quorum.models.llama_cpp.client import CHARACTERS_PER_TOKEN, LlamaClient
 from quorum.models.llama_cpp.model_file import NAME, model_file
 from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
@@ -23,12 +25,13 @@ from quorum.models.remote.event_loop import run
 from quorum.models.remote.model_server import ModelServer
 from quorum.models.remote.replies import Reply
 from quorum.models.remote.sample_tasks import Draw
-from quorum.terminal import said_if_slow
+from quorum.terminal import said_if_slow, say
 
 CONTEXTS = (32_768, 16_384, 8_192)  # tokens of all running samples; the first that fits into memory
 BYTES_PER_TOKEN = 36 * 2 * 512 * 2  # the keys and values of SmolLM3-3B's layers, in fp16
 BUFFER_BYTES = GIB // 2
 TEMPLATE_TOKENS = 300  # the chat template adds at most so many
+CUDA_INDEX = "https://xorbitsai.github.io/xllamacpp/whl/cu128"
 _starting = threading.Lock()
 
 
@@ -101,6 +104,14 @@ def has_gpu() -> bool:
     return any("GPU" in device["type"].name for device in xllamacpp.get_device_info())
 
 
+def device_note() -> str:
+    """Where the model runs, and how to use an NVIDIA GPU that llama.cpp does not find."""
+    if has_gpu():
+        return f"{NAME} runs on the GPU."
+    fix = f" To use your NVIDIA GPU, run: {pip_command()} --force-reinstall --index-url {CUDA_INDEX} xllamacpp"
+    return f"{NAME} runs on the CPU.{fix if shutil.which('nvidia-smi') else ''}"
+
+
 def running_server() -> LlamaServer:
     """The server of this process, which is started again if it has crashed."""
     with _starting:
@@ -114,6 +125,7 @@ def running_server() -> LlamaServer:
 @cache
 def _server() -> LlamaServer:
     path = prepare()
+    say(device_note())
     return LlamaServer(path, context=_context_for(path.stat().st_size))
 
 

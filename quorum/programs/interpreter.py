@@ -16,13 +16,13 @@ from pathlib import Path
 
 from quorum.errors import QuorumError
 from quorum.programs.fair_semaphore import FairSemaphore
+from quorum.programs.inside.limits import MEMORY_BYTES
 from quorum.programs.sandbox import start_notebook
 from quorum.runs.pool import num_workers
 
 CALL_S = 10.0
 GRACE_S, INTERRUPT_EVERY_S = 2.0, 0.1  # code may catch an interrupt, or be in a library that does not look for one
 MAX_OUTPUT = 4_000  # characters
-MEMORY_BYTES = 2 << 30  # address space of one interpreter
 IDLE_BYTES = 64 << 20  # of one that has imported SymPy and NumPy
 MIN_SEATS, MAX_SEATS = 16, 256
 CPU_S = 3600  # only a last resort, since calls are timed from outside

@@ -6,6 +6,7 @@ no network, sees no other files or processes, and cannot start processes. Limits
 """
 
 import importlib.util
+import json
 import os
 import platform
 import shutil
@@ -19,7 +20,8 @@ from pathlib import Path
 
 from quorum.errors import InputError
 from quorum.installation import install_command
-from quorum.programs.inside.limits import FILE_BYTES
+from quorum.programs.inside.limits import FILE_BYTES, MEMORY_BYTES
+from quorum.programs.sandbox_advice import advice
 
 PACKAGES = ("sympy", "numpy", "mpmath")
 _PROBE_S = 60.0
@@ -54,19 +56,35 @@ def start_notebook(connection: int, *, info: int) -> subprocess.Popen[bytes]:
         connection: the file descriptor of its input and output.
         info: bubblewrap writes JSON to this file descriptor, in which `child-pid` is the id of Python's process.
     """
-    options = ["--as-pid-1", "--info-fd", str(info)]
+    streams = {"stdin": connection, "stdout": connection, "stderr": subprocess.DEVNULL}
+    return _start(_main_of("notebook"), **streams, keep=[info], options=[*_notebook_options(), "--info-fd", str(info)])
+
+
+def _notebook_options() -> list[str]:
+    options = ["--as-pid-1"]
     for name, value in _NOTEBOOK_VARIABLES.items():
         options += ["--setenv", name, value]
     for folder in package_folders():
         options += ["--ro-bind", str(folder), f"{_MODULES}/{folder.name}"]
-    streams = {"stdin": connection, "stdout": connection, "stderr": subprocess.DEVNULL}
-    return _start(_main_of("notebook"), **streams, keep=[info], options=options)
+    return options
 
 
+@cache
 def check_interpreter() -> None:
-    """Raise InputError, with the way to get it, if the sandbox or one of its packages is missing."""
+    """Run a call that uses PACKAGES. Raises InputError, with the cause and the fix, if that fails."""
     check_available()
-    package_folders()
+    imports = f"import {', '.join(PACKAGES)}"
+    sources = [folder / "__init__.py" for folder in package_folders() if folder.name in PACKAGES]
+    if not all(os.path.exists(importlib.util.cache_from_source(str(source))) for source in sources):
+        # uv installs no bytecode, and the sandbox cannot write any, so each sample would compile SymPy again.
+        subprocess.run(
+            [sys.executable, "-P", "-c", f"import sys; sys.dont_write_bytecode = False; {imports}"], capture_output=True
+        )
+    settings = {"limits": {"cpu_s": int(_PROBE_S), "memory_bytes": MEMORY_BYTES}, "seed": 0, "max_chars": 1000}
+    cell = f"{imports}\nint(numpy.dot([6.0], [7.0]))"
+    reply = _probe(_main_of("notebook"), f"{json.dumps(settings)}\n{json.dumps(cell)}\n", _notebook_options())
+    if (output := json.loads(reply or '""').strip()) != "42":
+        raise InputError(advice(output))
 
 
 @cache
@@ -101,27 +119,27 @@ def check_available() -> None:
     if platform.machine() not in _CALLS or sys.platform != "linux":
         raise InputError(
             f"running a model's code needs Linux on x86_64 or aarch64; this is {sys.platform} on "
-            f"{platform.machine()}. Run it in a Linux container or virtual machine."
+            f"{platform.machine()}. Run it in a Linux virtual machine."
         )
     if shutil.which("bwrap") is None:
         raise InputError(
             "running a model's code needs bubblewrap, but there is no program `bwrap`. Install it, for example "
             "with apt-get install bubblewrap."
         )
-    probe = _start("pass", stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
-    try:
-        error = probe.communicate(timeout=_PROBE_S)[1].decode(errors="replace").strip()
-    except subprocess.TimeoutExpired:
-        probe.kill()
-        error = "timed out"
+    _probe("pass")
+
+
+def _probe(code: str, given: str = "", options: Sequence[str] = ()) -> bytes:
+    """What some code prints in the sandbox. Raises InputError if it fails."""
+    with _start(code, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, options=options) as probe:
+        try:
+            output, error = probe.communicate(given.encode(), timeout=_PROBE_S)
+        except subprocess.TimeoutExpired:
+            probe.kill()
+            output, error = b"", b"timed out"
     if probe.returncode:
-        reason = error.splitlines()[-1] if error else f"exit status {probe.returncode}"
-        if "Unknown option" in error:
-            raise InputError(f"bubblewrap is too old ({reason}). Install version 0.7 or later.")
-        raise InputError(
-            f"bubblewrap cannot start a program: {reason}. Allow user namespaces (sysctl "
-            "kernel.unprivileged_userns_clone=1, or a container that has them)."
-        )
+        raise InputError(advice(error.decode(errors="replace").strip() or f"exit status {probe.returncode}"))
+    return output
 
 
 def _start(
@@ -155,9 +173,18 @@ def _sandbox(seccomp: int, options: Sequence[str]) -> list[str]:
             binds += ["--ro-bind", str(root), str(root)]
     bwrap = shutil.which("bwrap") or "bwrap"
     apart = ["--unshare-all", "--die-with-parent", "--new-session", "--cap-drop", "ALL", "--clearenv"]
-    places = ["--dev", "/dev", "--size", str(2 * FILE_BYTES), "--tmpfs", "/tmp", "--chdir", "/tmp"]
+    # Without /proc, Python's Docker image does not find libpython, and conda's NumPy has moved away from its BLAS.
+    apart += ["--setenv", "LD_LIBRARY_PATH", str(roots[-1] / "lib")]
+    scratch = ["--size", str(2 * FILE_BYTES), "--tmpfs"] if _limits_size(bwrap) else ["--dir"]
+    places = ["--dev", "/dev", *scratch, "/tmp", "--chdir", "/tmp"]
     read_only = ["--remount-ro", "/dev", "--remount-ro", "/"]  # both are in memory, without a limit
-    return [bwrap, *apart, "--seccomp", str(seccomp), *binds, *places, *options, *read_only, str(python)]
+    return [bwrap, *apart, "--seccomp", str(seccomp), *places, *binds, *options, *read_only, str(python)]
+
+
+@cache
+def _limits_size(bwrap: str) -> bool:
+    """Before version 0.7, as on Ubuntu 22.04, bubblewrap cannot limit a folder's size. The folder is then read-only."""
+    return b"--size" in subprocess.run([bwrap, "--help"], capture_output=True).stdout
 
 
 def _no_processes() -> bytes:

@@ -205,7 +205,7 @@ def test_greedy_ignores_seeds(case: Case) -> None:
 
 def test_greedy_equals_generate(case: Case) -> None:
     if case.loaded is None:
-        pytest.skip("a script has no model")
+        pytest.skip("does not apply: a script has no model")
     greedy = texts(case.engine, params=GREEDY)
     for request in REQUESTS:
         generated = _generated(case, request.prompt)
@@ -226,7 +226,7 @@ def _generated(case: Case, prompt: str) -> str:
 
 def test_label_logprobs_are_over_the_full_vocabulary(case: Case) -> None:
     if case.loaded is None or not case.scores_labels:
-        pytest.skip("there are no log-probabilities to compare with")
+        pytest.skip("does not apply: there are no log-probabilities to compare with")
     prompts = [DEFAULT_VERDICT.text(prompt, "1 + 1 = 2") for prompt in PROMPTS[:3]]
     found = case.engine.label_logprobs([*prompts, prompts[0]], LABELS)
     assert found == [*found[:3], found[0]]
@@ -236,7 +236,7 @@ def test_label_logprobs_are_over_the_full_vocabulary(case: Case) -> None:
 
 def test_a_long_prompt_has_no_label_logprobs(case: Case) -> None:
     if case.loaded is None or not case.scores_labels:
-        pytest.skip("there is no context that a prompt could exceed, or no log-probability")
+        pytest.skip("does not apply: there is no context that a prompt could exceed, or no log-probability")
     prompt, *others = (DEFAULT_VERDICT.text(prompt, "1 + 1 = 2") for prompt in PROMPTS[:3])
     too_long = DEFAULT_VERDICT.text(PROMPTS[0], " 1" * CONTEXT)
     found = case.engine.label_logprobs([prompt, too_long, *others], LABELS)

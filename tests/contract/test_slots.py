@@ -50,7 +50,7 @@ def engine(request, tmp_path_factory):
 @pytest.fixture(autouse=True)
 def _needs_slots(engine):
     if not has_slots(engine):
-        pytest.skip("the engine has no slots")
+        pytest.skip("does not apply: the engine has no slots")
 
 
 def texts(completions):

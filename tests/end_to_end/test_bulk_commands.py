@@ -170,9 +170,8 @@ def test_rerank_leaves_the_number_of_actors_to_the_cluster(tmp_path: Path, monke
     assert asked == [None, 3]
 
 
-def test_says_how_to_install_ray(folder: Path, generator: str, capsys: pytest.CaptureFixture[str]) -> None:
-    try:
-        import ray  # noqa: F401
-    except ModuleNotFoundError:
-        assert sample(folder, "x.jsonl", generator, "--backend", "ray") == 1
-        assert f"ray is not installed. Run: {install_command('ray')}" in capsys.readouterr().err
+def test_says_how_to_install_ray(folder, generator, capsys, monkeypatch) -> None:
+    monkeypatch.setitem(sys.modules, "ray", None)
+    monkeypatch.delitem(sys.modules, "quorum.runs.ray_backend", raising=False)
+    assert sample(folder, "x.jsonl", generator, "--backend", "ray") == 1
+    assert f"ray is not installed. Run: {install_command('ray')}" in capsys.readouterr().err

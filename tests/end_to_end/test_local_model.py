@@ -22,7 +22,7 @@ from quorum.models.llama_cpp import model_file
 from tests.processes import wait_until, wait_until_ended
 
 MODEL = Path(os.environ.get("QUORUM_TEST_MODELS", "nowhere")) / "smollm2-135m"
-WEIGHTS = model_file.FILES[-2]
+WEIGHTS = list(model_file.FILES)[-2]
 QUESTION = "What is 2 + 3?"
 pytestmark = pytest.mark.skipif(not MODEL.is_dir(), reason="QUORUM_TEST_MODELS names no folder with smollm2-135m")
 
@@ -82,10 +82,13 @@ def run(arguments, env):
 def first_run(hub, tmp_path_factory):
     """The cache and the output of a first question, after a download that was killed."""
     cache = tmp_path_factory.mktemp("cache")
-    with subprocess.Popen(command("solve", QUESTION), env=environment(cache, hub)) as killed:
+    hashes = {name: hashlib.sha256(content).hexdigest() for name, content in hub.files.items()}
+    trusting = f"import quorum.cli, {model_file.__name__} as m; m.FILES.update({hashes}); exit(quorum.cli.main())"
+    solve = [sys.executable, "-c", trusting, *command("solve", QUESTION, "--json")[3:]]
+    with subprocess.Popen(solve, env=environment(cache, hub)) as killed:
         wait_until(lambda: any(part.stat().st_size > 10**8 for part in cache.rglob(f"{WEIGHTS}*.part")))
         killed.kill()
-    return cache, run(command("solve", QUESTION, "--json"), environment(cache, hub))
+    return cache, run(solve, environment(cache, hub))
 
 
 @pytest.fixture
@@ -152,6 +155,35 @@ def test_serves_text_as_it_arrives_survives_a_crash_and_leaves_no_process(offlin
         finally:
             server.kill()
     wait_until_ended(llama.pid)
+
+
+def test_refuses_files_with_other_hashes(hub, tmp_path):
+    done = run(command("solve", QUESTION), environment(tmp_path, hub))
+    assert done.returncode == 1
+    assert "config.json of HuggingFaceTB/SmolLM3-3B is not the file" in done.stderr
+
+
+def test_long_samples_wait_for_room_in_the_cache(offline):
+    small = "import quorum.cli, quorum.models.llama_engine as e; e.CONTEXTS = (512,); exit(quorum.cli.main())"
+    options = (
+        "--json",
+        "--stop",
+        "none",
+        "--max-tokens",
+        80,
+        "--extra-body",
+        '{"ignore_eos": true}',
+        "--evaluator",
+        "none",
+    )
+    solved = json.loads(run([sys.executable, "-c", small, *command("solve", QUESTION, *options)[3:]], offline).stdout)
+    assert (solved["usage"]["completion_tokens"], solved["degraded"]) == (8 * 80, False)
+
+
+def test_names_the_build_for_an_nvidia_gpu(monkeypatch):
+    monkeypatch.setattr(llama_engine, "has_gpu", lambda: False)
+    monkeypatch.setattr(shutil, "which", lambda name: name)
+    assert re.search("runs on the CPU.*pip install.*cu128 xllamacpp", llama_engine.device_note())
 
 
 def test_without_a_network_it_says_so(tmp_path):

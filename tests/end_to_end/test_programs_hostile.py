@@ -1,7 +1,6 @@
 """Hostile programs: each one ends within its limits and does not affect the next one."""
 
 import json
-import os
 import resource
 import sys
 from collections.abc import Iterator
@@ -11,6 +10,7 @@ from typing import Any
 import pytest
 
 from quorum.programs import execute, execute_many, pool
+from tests.conditions import unpublished_file
 
 LARGE = "2**4095 + 12345"
 
@@ -133,10 +133,7 @@ def test_hostile_programs_in_the_test_data() -> None:
 
 
 def _rows() -> list[dict[str, Any]]:
-    folder = os.environ.get("QUORUM_TEST_DATA")
-    if not folder:
-        pytest.skip("QUORUM_TEST_DATA is not set")
-    path = Path(folder) / "programs" / "hostile_programs.jsonl"
+    path = unpublished_file("programs/hostile_programs.jsonl")
     return [json.loads(line) for line in path.read_text().splitlines()]
 
 

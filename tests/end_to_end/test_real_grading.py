@@ -1,22 +1,16 @@
 """Grading and extraction on labelled real data. Skipped unless QUORUM_TEST_DATA is set."""
 
 import json
-import os
 from collections import Counter
 from itertools import combinations
-from pathlib import Path
 from typing import Any
 
-import pytest
-
 from quorum.answers import Grade, cluster, extract_answer, grade
-
-DATA = os.environ.get("QUORUM_TEST_DATA")
-pytestmark = pytest.mark.skipif(not DATA, reason="QUORUM_TEST_DATA is not set")
+from tests.conditions import unpublished_file
 
 
 def read(name: str) -> list[dict[str, Any]]:
-    return [json.loads(line) for line in (Path(DATA or "") / "grading" / name).read_text().splitlines()]
+    return [json.loads(line) for line in unpublished_file(f"grading/{name}").read_text().splitlines()]
 
 
 def test_pairs() -> None:

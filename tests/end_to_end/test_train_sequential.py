@@ -125,10 +125,8 @@ def test_a_failed_test_loses_no_model(folder: Path) -> None:
 
 
 @pytest.mark.filterwarnings("ignore")  # of Ray
-def test_two_ray_nodes_sample_and_score(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    ray = pytest.importorskip("ray")
-    monkeypatch.setenv("RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER", "0")  # keeps Ray on the loopback address
-    monkeypatch.setattr("ray._private.ray_constants.ENABLE_RAY_CLUSTER", False)  # it has read that variable already
+def test_two_ray_nodes_sample_and_score(folder: Path, monkeypatch: pytest.MonkeyPatch, private_ray: Any) -> None:
+    ray = private_ray
     cluster = pytest.importorskip("ray.cluster_utils").Cluster()
     try:
         with contextlib.chdir(ROOT):  # workers start in another folder than the command

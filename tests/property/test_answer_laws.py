@@ -1,12 +1,12 @@
 """A seeded part of `python -m lab.studies.answer_laws`."""
 
-import os
 from itertools import islice
 
 import pytest
 
 from lab.studies.answer_laws import accepts, cases, references
 from lab.studies.rewrites import CHANGING, KEEPING
+from tests.conditions import unpublished_file
 
 FORMULAS = [
     r"\frac{p^{2}}{2 m}+v_0 a t",
@@ -32,8 +32,8 @@ def test_laws_hold_for_formulas(name):
     assert [case for case in found if accepts(case) is not (name in KEEPING)] == []
 
 
-@pytest.mark.skipif(not os.environ.get("QUORUM_TEST_DATA"), reason="needs the references in QUORUM_TEST_DATA")
 def test_laws_hold_for_real_references():
+    unpublished_file("grading/references.jsonl.gz")
     problems = references()
     kept, changed = (
         [case for rewrite in rewrites.values() for case in islice(cases(problems, rewrite), 60)]

@@ -15,20 +15,20 @@ from quorum.terminal import Progress, say
 
 REPOSITORY = "HuggingFaceTB/SmolLM3-3B"
 NAME = REPOSITORY.partition("/")[2]
-FILES = (
-    "config.json",
-    "tokenizer.json",
-    "chat_template.jinja",
-    "model-00001-of-00002.safetensors",
-    "model-00002-of-00002.safetensors",
-)
+FILES = {  # with their SHA-256
+    "config.json": "c72b1031274ff4626e434d0019e88e95a767460135db9ee492eb80652b786af1",
+    "tokenizer.json": "7b6a500b662a34eb3f0374db856ba4ad7de4c81040571d78dc0d357238930005",
+    "chat_template.jinja": None,  # several versions of it are in use with the same weights
+    "model-00001-of-00002.safetensors": "e5eed4113a925264c33e3cdf76cd9f547c06a207ef2270914a7274a2bf685ffd",
+    "model-00002-of-00002.safetensors": "6c3ad90646457295723e4da5ee8afac47006e20407b122df5174693dd8d68a43",
+}
 CONVERTED_SHARE = 0.31  # of the download; 4.5 bits a weight instead of 16
 MB = 10**6
 
 
 @dataclass(frozen=True)
 class HubFile:
-    """A file to download. `etag` is the SHA-256 of a large file."""
+    """A file to download."""
 
     name: str
     url: str
@@ -129,10 +129,13 @@ def _fetch(file: HubFile, folder: Path, progress: Progress) -> None:
         except Exception as error:
             raise _unreachable(error) from error
     with part.open("rb") as written:
-        is_intact = len(file.etag) != 64 or hashlib.file_digest(written, "sha256").hexdigest() == file.etag
-    if not is_intact:
+        digest = hashlib.file_digest(written, "sha256").hexdigest()
+    if FILES[file.name] not in (None, digest):
         part.unlink()
-        raise QuorumError(f"{file.name} of {REPOSITORY} was damaged on its way. Run the command again.")
+        raise QuorumError(
+            f"{file.name} of {REPOSITORY} is not the file that Quorum was tested with. Run the command again. If that "
+            "fails too, the file has changed on the hub: update Quorum."
+        )
     part.rename(folder / file.name)
 
 

@@ -4,6 +4,7 @@ import resource
 import sys
 
 FILE_BYTES = 16 << 20
+MEMORY_BYTES = 2 << 30  # address space of one interpreter
 
 
 def limit_process(*, cpu_s: int, memory_bytes: int) -> None:
@@ -17,5 +18,7 @@ def limit_process(*, cpu_s: int, memory_bytes: int) -> None:
         resource.RLIMIT_CORE: 0,
     }
     for kind, limit in limits.items():
+        hard = resource.getrlimit(kind)[1]
+        limit = limit if hard == resource.RLIM_INFINITY else min(limit, hard)  # a `ulimit` may be lower
         resource.setrlimit(kind, (limit, limit))
     sys.set_int_max_str_digits(0)  # results may be long integers

@@ -10,14 +10,18 @@ import json
 import linecache
 import os
 import random
+import re
 import signal
 import sys
+import textwrap
 import traceback
-from types import FrameType, ModuleType
+from types import FrameType, ModuleType, SimpleNamespace
 
 from quorum.programs.inside.limits import limit_process
 
 MAX_FRAMES = 3  # of a traceback
+NO_PROCESSES = "This sandbox cannot start processes. Use a plain loop.\n"
+_FENCED = re.compile(r"\s*```\w*[ ]*\n(.*)```\s*", re.DOTALL)
 _CELL = "<cell "
 
 
@@ -26,6 +30,9 @@ class Output(io.TextIOBase):
 
     def __init__(self, max_chars: int) -> None:
         self._half, self._start, self._end, self._num_chars = max_chars // 2, "", "", 0
+        self.buffer = SimpleNamespace(
+            write=lambda data: self.write(bytes(data).decode(errors="replace")), flush=self.flush
+        )
 
     def write(self, text: str) -> int:
         room = self._half - len(self._start)
@@ -44,12 +51,14 @@ class Notebook:
 
     def __init__(self, max_chars: int) -> None:
         self._module = sys.modules["__main__"] = ModuleType("__main__")
-        vars(self._module).update(exit=sys.exit, quit=sys.exit)
+        vars(self._module).update(exit=sys.exit, quit=sys.exit, display=_display)
         self._max_chars, self._num_cells = max_chars, 0
         signal.signal(signal.SIGINT, _interrupt)
 
     def run(self, code: str) -> str:
         self._num_cells += 1
+        code = fenced[1] if (fenced := _FENCED.fullmatch(code)) else code
+        code = textwrap.dedent(code) if code[:1].isspace() else code
         output = sys.stdout = sys.stderr = Output(self._max_chars)
         try:
             _execute(code, f"{_CELL}{self._num_cells}>", vars(self._module))
@@ -58,6 +67,10 @@ class Notebook:
         except BaseException as error:
             output.write(_traceback(error))
         return str(output)
+
+
+def _display(*values: object) -> None:
+    print(*map(repr, values), sep="\n")
 
 
 def _execute(code: str, name: str, names: dict[str, object]) -> None:
@@ -81,8 +94,11 @@ def _interrupt(number: int, frame: FrameType | None) -> None:
 
 def _traceback(error: BaseException) -> str:
     """The error with the last lines of cells that led to it. Those inside a library would only cost tokens."""
-    frames = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename.startswith(_CELL)]
-    return "".join([*traceback.format_list(frames[-MAX_FRAMES:]), *traceback.format_exception_only(error)])
+    stack = traceback.extract_tb(error.__traceback__)
+    frames = [frame for frame in stack if frame.filename.startswith(_CELL)]
+    is_refused = isinstance(error, OSError) and any(re.search("multiprocessing|subprocess", f.filename) for f in stack)
+    said = [NO_PROCESSES] if is_refused else traceback.format_exception_only(error)
+    return "".join([*traceback.format_list(frames[-MAX_FRAMES:]), *said])
 
 
 def main() -> None:

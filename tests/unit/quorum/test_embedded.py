@@ -10,6 +10,7 @@ import pytest
 
 import quorum
 from quorum.embedded.engines import EmbeddedEvaluator, EmbeddedGenerator, EmbeddedGenerators, LikelihoodEvaluator, draw
+from quorum.embedded.wordings import has_learned_wording
 from quorum.evaluator.scoring import LikelihoodModel, VerdictModel
 from quorum.loading.models import EMBEDDED_MODELS
 from quorum.models import Request, SamplingParams
@@ -18,6 +19,7 @@ from quorum.models.local.reader import Reader
 from quorum.models.model_folder import read_card
 from quorum.models.prompts import VerdictPrompt, solution_prompt
 from quorum.models.transformers_engine import TransformersEngine
+from quorum.problems.arith import arith_problems
 
 PROBLEM = "Tom has 3 boxes with 12 pens each. He gives away 5 pens. How many pens does Tom have now?"
 SHORT = "Ann has 2 apples and buys 3 more. How many apples does she have?"
@@ -109,6 +111,11 @@ def test_scores_like_transformers(kind: type[EmbeddedEvaluator]) -> None:
         ("Calculate 48 + 376", "it gets 523"),
         ("A train travels 60 miles per hour for 2.5 hours. How far does it go?", "unlike those"),
         ("Ben has 24 stickers, 6 more than Ada. How many stickers does Ada have?", "unlike those"),
+        (PROBLEM.replace("5 pens", "2 boxes"), "unlike those"),
+        (PROBLEM.replace("many pens", "many boxes"), "unlike those"),
+        ("Ann has 20 pens. She gives 5 pens to Tom. How many pens does Tom have now?", "unlike those"),
+        ("Ann has 20 pens. She buys 5 more apples. How many pens does Ann have now?", "unlike those"),
+        ("Zelda has 20 gems. She gives 5 gems to Tom. How many gems does Zelda have now?", None),
         ("What is 2345 + 678?", None),
         ("What is 15% of 80?", None),
         (PROBLEM, None),
@@ -125,7 +132,7 @@ def test_few_questions_as_people_type_them_get_a_wrong_answer() -> None:
     solver, questions = quorum.Solver(), list(map(json.loads, lines))
     answers = [(solver.solve(row["problem"]).answer, row["expected_answer"]) for row in questions]
     grades = [quorum.grade(answer, expected=expected) for answer, expected in answers if answer is not None]
-    assert grades.count(False) <= len(questions) / 20
+    assert grades.count(False) <= 1  # a slip in a wording that it learned
     assert grades.count(True) >= 10
 
 
@@ -141,3 +148,7 @@ def test_the_evaluator_neither_overrules_nor_calibrates_where_it_was_not_shown_t
 def test_whoever_is_declined_gets_a_command_with_their_question(question: str) -> None:
     command = repr(quorum.solve(question)).partition(" run: ")[2].partition("\n\nNote")[0]
     assert shlex.split(command)[-5:] == ["solve", "--generator", "local", "--", question.strip()]
+
+
+def test_every_generated_story_has_a_learned_wording() -> None:
+    assert [row.problem for row in arith_problems("test", limit=500) if not has_learned_wording(row.problem)] == []

@@ -40,6 +40,7 @@ def reward_model(tmp_path, monkeypatch):
     (tmp_path / "model" / "model.safetensors").touch()
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     monkeypatch.setattr(loading, "_device", lambda name: torch.device("cpu"))
+    monkeypatch.setattr(loading, "available_bytes", lambda: 24 * GIB)
     monkeypatch.setattr(loading, "CAN_PACK", False)
     monkeypatch.setattr("transformers.masking_utils.is_tracing", lambda *_: False)  # else fake tensors get a dense mask
     return str(tmp_path / "model")

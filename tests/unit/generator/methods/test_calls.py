@@ -18,7 +18,7 @@ from quorum.problems.templates import PYTHON_TOOL
 from quorum.programs.interpreter import CALL_S
 from quorum.programs.solutions import read_answer
 from quorum.samples import read_rows
-from tests.conditions import data_file
+from tests.conditions import unpublished_file
 
 CODE = 'print("a")\n6 * 7'
 JSON = json.dumps({"name": "python", "arguments": {"code": CODE}})
@@ -86,7 +86,7 @@ def test_a_call_that_cannot_be_read_goes_back_as_valid_json(arguments):
 @pytest.mark.parametrize("keeps_special_tokens", [True, False])
 def test_recorded_calls_of_gpt_oss_are_read_and_written_back(keeps_special_tokens):
     num_calls = 0
-    for row in read_rows([data_file("modern/long/aimo3_gptoss120b.jsonl.gz")]):
+    for row in read_rows([unpublished_file("modern/long/aimo3_gptoss120b.jsonl.gz")]):
         start = 0
         for call in CALL.finditer(row.generation):
             written = re.split(r"(?s)<\|start\|>user.*?<\|start\|>assistant", row.generation[start : call.end(1)])[-1]

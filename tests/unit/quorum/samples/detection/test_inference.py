@@ -2,7 +2,6 @@
 
 import io
 import json
-import os
 import shlex
 import sys
 from pathlib import Path
@@ -17,6 +16,7 @@ from quorum.errors import InputError
 from quorum.samples import ReadOptions, read_rows
 from quorum.samples.detection.trial import UnclearFile
 from quorum.samples.fields.paths import paths_in, paths_named, spelled
+from tests.conditions import unpublished_file
 from tests.result_files import (
     ACCURACY,
     ANSWERS,
@@ -252,9 +252,7 @@ REPORTED = {  # problems, samples, Pass@1
 
 @pytest.mark.parametrize("name", REPORTED)
 def test_reported_files(name: str) -> None:
-    path = Path(os.environ.get("QUORUM_TEST_DATA", "missing"), "reported", "files", name)
-    if not path.exists():
-        pytest.skip("needs QUORUM_TEST_DATA")
+    path = unpublished_file(f"reported/files/{name}")
     assert summary(grade_samples(path)) == pytest.approx(REPORTED[name])
 
 

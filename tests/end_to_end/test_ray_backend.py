@@ -13,6 +13,8 @@ import ray
 from quorum.runs.pool import MOST_DEATHS
 from quorum.runs.ray_backend import RayBackend, _Attempts, _Worker
 
+pytestmark = [pytest.mark.usefixtures("private_ray"), pytest.mark.filterwarnings("ignore")]  # warnings of Ray
+
 
 def die_of_two(number: int) -> None:
     if number == 2:
@@ -40,5 +42,5 @@ def test_repeating_a_finished_item_does_not_count_as_a_failure() -> None:
     """Ray repeats finished items if the machine with their results is lost."""
     list(RayBackend(1)(do_nothing, [0]))  # starts Ray
     attempts = ray.remote(num_cpus=0)(_Attempts).remote()
-    worker = _Worker(attempts, [ray.put(do_nothing)], [ray.put(-7)])
+    worker = _Worker(attempts, os.getcwd(), [ray.put(do_nothing)], [ray.put(-7)])
     assert [worker._outcome(0) for _ in range(MOST_DEATHS + 1)] == [True] * (MOST_DEATHS + 1)

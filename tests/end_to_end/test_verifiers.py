@@ -16,7 +16,7 @@ REPLIES = [("2 + 3 is 5.", 1.0), (r"\boxed{6}", 0.0)]
 @pytest.mark.parametrize(("reply", "reward"), REPLIES)
 def test_a_rubric(reply: str, reward: float) -> None:
     if not hasattr(verifiers, "Rubric"):
-        pytest.skip("removed in version 0.4")
+        pytest.skip("does not apply: removed in version 0.4")
     prompt, completion = (
         [{"role": role, "content": text}] for role, text in (("user", "2 + 3?"), ("assistant", reply))
     )
@@ -28,7 +28,7 @@ def test_a_rubric(reply: str, reward: float) -> None:
 @pytest.mark.parametrize(("reply", "reward"), REPLIES)
 def test_a_task(reply: str, reward: float) -> None:
     if hasattr(verifiers, "Rubric"):
-        pytest.skip("new in version 0.4")
+        pytest.skip("does not apply: new in version 0.4")
     vf: Any = import_module("verifiers.v1")
     data = type("Sum", (vf.TaskData,), {"__annotations__": {"answer": str}})(prompt="2 + 3?", answer="5")
     task = vf.Task(data, vf.TaskConfig(rewards={"correct": {"fn": "quorum.rewards:correct_answer"}}))
