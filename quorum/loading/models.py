@@ -101,7 +101,7 @@ def load_evaluator(
         device: see `load_generator`.
         precision: of weights and computation; by default bf16 on a GPU, and fp32 on a CPU.
         calibrated: return calibrated probabilities if the model's card has a calibration.
-        generator: the engine that samples the solutions. A probe of the same model shares it, and then costs nothing.
+        generator: the engine that samples the solutions. `local` and a probe of the same model share it.
 
     Raises:
         InputError: there is no such model, it was trained as a generator, or it takes no `precision`.
@@ -114,6 +114,8 @@ def load_evaluator(
     step_score, name = split_step_score(name)
     if name.startswith(REMOTE):
         return _served(name, step_score=step_score)
+    if is_local(name):
+        return _local(generator, calibrated=calibrated, step_score=step_score)
     path = _path(name, "evaluator")
     if (Path(path) / PROBE).is_file():
         from quorum.evaluator.probe.model import Probe
@@ -145,6 +147,17 @@ def load_evaluator(
 
     options = {"hf_overrides": {"head_dtype": "float32"}} | split_vllm(name)[1]  # scores from bf16 logits often tie
     return LabelEvaluator(VllmEngine.from_pretrained(path, **options), prompt=prompt, calibrate=calibrate)
+
+
+def _local(generator: Sampler | None, *, calibrated: bool, step_score: StepScore | None) -> Evaluator:
+    from quorum.evaluator.local import FITTED, RAW, LocalEvaluator
+    from quorum.models.llama_engine import LlamaEngine
+
+    if step_score is not None:
+        raise no_steps(step_score, LOCAL)
+    engine = generator if isinstance(generator, LlamaEngine) else LlamaEngine()
+    engine.keeps_cache = True
+    return LocalEvaluator(engine, FITTED if calibrated else RAW)
 
 
 def _reranker(path: str) -> Evaluator:
@@ -357,8 +370,6 @@ def model_folder(name: str, kind: Kind) -> Path | None:
         for one in names:
             model_folder(one, kind)  # raises the error
         return None
-    if is_local(name) and kind == "evaluator":
-        raise InputError(f"{LOCAL} was not trained to score solutions. Let it judge in writing: verdicts:{LOCAL}.")
     if _is_served(name):
         return None
     if name == EMBEDDED and not has_embedded(kind):

@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Sequence
 
+from quorum.arithmetic.claims import false_calculations
 from quorum.generator.rounds import Rounds
 from quorum.reranking.choose import Choice
 from quorum.reranking.scoring import CachedScorer
@@ -34,6 +35,18 @@ def choice_notes(choice: Choice, *, has_evaluator: bool) -> list[str]:
         notes.append("There is no evaluator, so the majority vote chose the answer.")
     if choice.winner is not None and choice.is_tied:
         notes.append("Another answer ranked equally, so one was chosen at random.")
+    return notes
+
+
+def check_notes(choice: Choice, min_score: float, *, runs_code: bool) -> list[str]:
+    """What an evaluator with a `min_score` holds against the answer."""
+    if not min_score or choice.given is None or choice.given.is_literal:
+        return []
+    false = false_calculations(choice.given.generation)[:1]
+    notes = [f"The chosen solution has a false calculation: {text}" for text in false]
+    if max((c.score for c in choice.candidates if c.score is not None), default=1.0) < min_score:
+        advice = "" if runs_code else " Let the model calculate with --run-code."
+        notes.append(f"No solution passed the evaluator's check, so the answer is probably wrong.{advice}")
     return notes
 
 

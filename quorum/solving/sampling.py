@@ -158,6 +158,7 @@ class OnlineVote:
     Args:
         scorer: None if the rule needs no scores.
         in_order: see `StopRule.counts_in_order`.
+        min_score: in a race, a sample with a lower score does not count towards the lead.
 
     Attributes:
         samples: the indices of those that have been counted.
@@ -165,9 +166,16 @@ class OnlineVote:
     """
 
     def __init__(
-        self, monitor: StoppingMonitor, scorer: CachedScorer | None, question: str, policy: Policy, *, in_order: bool
+        self,
+        monitor: StoppingMonitor,
+        scorer: CachedScorer | None,
+        question: str,
+        policy: Policy,
+        *,
+        in_order: bool,
+        min_score: float = 0.0,
     ) -> None:
-        self.in_order = in_order
+        self.in_order, self._min_score = in_order, 0.0 if monitor.race is None else min_score
         self.monitor, self._scorer, self._question, self._policy = monitor, scorer, question, policy
         self._counted: list[Candidate] = []
         self.samples: set[int] = set()
@@ -182,7 +190,8 @@ class OnlineVote:
         labels = answer_labels(self._question, self._counted, self._policy)
         for candidate, label in zip(candidates, labels[-len(candidates) :], strict=True):
             sample = candidate.sample
-            self.monitor.add(sample, label, scores.get(sample), pending=sample not in scores)
+            has_failed = (score := scores.get(sample)) is not None and score < self._min_score
+            self.monitor.add(sample, None if has_failed else label, score, pending=sample not in scores)
             self.samples.add(sample)
         if (race := self.monitor.race) is not None:
             answer = None if race.leader is None else self._counted[labels.index(race.leader)].answer

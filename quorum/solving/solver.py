@@ -19,7 +19,7 @@ from quorum.generator.methods.python import WithPython
 from quorum.generator.rounds import Rounds, readable
 from quorum.installation import REAL_MODEL_NOTE, local_model_command
 from quorum.models import Completion, Evaluator, Sampler, SamplingParams
-from quorum.models.capabilities import asked_sampler
+from quorum.models.capabilities import asked_sampler, min_score
 from quorum.models.names import members
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
 from quorum.models.protocols import Critique
@@ -37,7 +37,15 @@ from quorum.reranking.strategies import VOTE
 from quorum.seeds import sample_seed
 from quorum.solving.conversation import ChatVote, Conversation
 from quorum.solving.events import Event, SamplesClustered, SampleScored, Solved
-from quorum.solving.notes import choice_notes, failure_notes, first_error, limit_notes, model_notes, round_notes
+from quorum.solving.notes import (
+    check_notes,
+    choice_notes,
+    failure_notes,
+    first_error,
+    limit_notes,
+    model_notes,
+    round_notes,
+)
 from quorum.solving.options import NONE, SolverOptions, shared_options
 from quorum.solving.result import SolvedProblem, Timings, Usage
 from quorum.solving.sampling import OnlineVote, Sampling
@@ -224,7 +232,14 @@ class ProblemSolver:
             top_n=options.top_n,
         )
         needed = scorer if selector.needs.scores and not selector.scores_last else None
-        return OnlineVote(monitor, needed, question, options.policy, in_order=rule.counts_in_order)
+        return OnlineVote(
+            monitor,
+            needed,
+            question,
+            options.policy,
+            in_order=rule.counts_in_order,
+            min_score=min_score(self._evaluator),
+        )
 
     @property
     def _can_cancel(self) -> bool:
@@ -247,6 +262,7 @@ class ProblemSolver:
             degraded=bool(failures),
             notes=_distinct(
                 *choice_notes(choice, has_evaluator=self._evaluator is not None),
+                *check_notes(choice, min_score(self._evaluator), runs_code=self._options.run_code),
                 *limit_notes(choice, sampling),
                 *round_notes(self._rounds, choice, sampling),
                 *model_notes(choice.candidates),

@@ -116,6 +116,32 @@ def test_the_converted_model_writes_what_the_original_does(offline, tmp_path):
     assert json.loads((tmp_path / "rows.jsonl").read_text())["generation"].startswith("The capital of France is Paris")
 
 
+def test_verdicts_come_from_the_cache_and_agree_with_those_on_a_file(offline, tmp_path):
+    """A grammar makes the small model give an answer."""
+    grammar = json.dumps({"grammar": 'root ::= "The answer is " [4-6] "."'})
+    solve = command("solve", QUESTION, "--json", "--n", 2, "--extra-body", grammar)
+    solved = json.loads(run(solve, offline).stdout)
+    assert (solved["strategy"], solved["models"]["evaluator"]) == ("w.rr", "SmolLM3-3B")
+    assert (
+        0
+        < solved["usage"]["evaluator_tokens"] / solved["usage"]["evaluator_calls"]
+        < 20
+        < solved["usage"]["prompt_tokens"]
+    )
+    assert json.loads(run([*solve, "--evaluator", "none"], offline).stdout)["strategy"] == "maj1"
+
+    score = next(one["score_max"] for one in solved["clusters"] if solved["sample"] in one["samples"])
+    (rows := tmp_path / "rows.jsonl").write_text(
+        json.dumps({"id": "a", "sample": 0, "problem": QUESTION, "generation": solved["solution"]})
+    )
+    without_torch = "import sys, quorum.cli; sys.modules['torch'] = None; exit(quorum.cli.main())"
+    for name, field in (("score", "reward_model_score"), ("rerank", "score")):
+        output = tmp_path / f"{name}.jsonl"
+        done = run([sys.executable, "-c", without_torch, name, rows, "--evaluator", "local", "-o", output], offline)
+        assert done.returncode == 0, done.stderr
+        assert json.loads(output.read_text())[field] == pytest.approx(score, abs=0.05)
+
+
 def test_a_terminal_shows_the_text_before_a_sample_ends(offline):
     ours, theirs = pty.openpty()
     shown = b""

@@ -15,6 +15,7 @@ from quorum.problems import ProblemRow, read_problems
 from quorum.problems.named import with_problem_files
 from quorum.programs.execution import execute
 
+NUM_PROBLEMS = 50  # of each set and split
 NUM_ATTEMPTS = 300
 _NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
 _STEP = re.compile(r"<<([^=]*)=([^>]*)>>")
@@ -30,11 +31,11 @@ class _Named(BaseModel):
     problems: Path
 
 
-def problems(split: str) -> Iterator[ProblemRow]:
-    """Problems of GSM8K and MATH in turn."""
-    changed = filter(None, map(with_larger_numbers, _shuffled("gsm8k", split)))
-    hard = (row for row in _shuffled("math", split) if _is_hard_text(row))
-    return itertools.chain.from_iterable(zip(changed, hard, strict=False))
+def problems(name: str, split: str) -> Iterator[ProblemRow]:
+    """Those of `gsm8k` or `math`."""
+    rows = _shuffled(name, split)
+    usable = filter(None, map(with_larger_numbers, rows)) if name == "gsm8k" else filter(_is_hard_text, rows)
+    return itertools.islice(usable, NUM_PROBLEMS)
 
 
 def _shuffled(name: str, split: str) -> Iterator[ProblemRow]:

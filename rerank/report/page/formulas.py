@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 from xml.etree.ElementTree import Element
 
-from quorum.reranking.learned.calculations import marked
+from quorum.arithmetic.claims import claims
 
 MAX_LATEX = 400  # characters; longer formulas stay text
 MAX_NODES = 600
@@ -186,7 +186,7 @@ def marked_segments(text: str, formulas: Formulas, *, answer: tuple[int, int] | 
     Args:
         answer: where the answer stands.
     """
-    spans = _apart(marked(text), answer)
+    spans = _apart(claims(text), answer)
     found: Marked = []
     first = last = 0
     for start, end, segment in formulas.pieces(text):

@@ -3,8 +3,8 @@
 import pytest
 
 from quorum.answers import Grade, grade, numeric
-from quorum.reranking.learned.calculations import marked
-from quorum.reranking.learned.equations import equations
+from quorum.arithmetic.calculations import marked
+from quorum.arithmetic.equations import equations
 
 
 @pytest.mark.parametrize(

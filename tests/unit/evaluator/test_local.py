@@ -1,0 +1,51 @@
+"""The local evaluator in a solver, with a model that believes every solution. End-to-end tests use llama.cpp."""
+
+from itertools import cycle
+
+import quorum
+from quorum.evaluator.local import LocalEvaluator
+from quorum.models.scripted import ScriptedEngine
+
+QUESTION = "What is 17 times 23?"
+RIGHT, WRONG = (f"17 * 23 = {product}\n\\boxed{{{product}}}" for product in (391, 381))
+
+
+class Credulous:
+    name = "credulous"
+
+    def reply_logprobs(self, message, reply, labels):
+        self.read = message + reply
+        return (0.0, -3.0), 6
+
+
+def solved(*texts):
+    replies = cycle(texts)
+    return quorum.Solver(
+        ScriptedEngine(lambda *_: next(replies)), LocalEvaluator(Credulous()), n=8, stop="race:2:1"
+    ).solve(QUESTION)
+
+
+def test_a_false_calculation_lowers_a_score_and_is_no_veto():
+    right, wrong = LocalEvaluator(Credulous()).score(QUESTION, [RIGHT, WRONG])
+    assert 0 < wrong < right < 1
+
+
+def test_the_model_reads_neither_reasoning_nor_special_tokens():
+    LocalEvaluator(model := Credulous()).score("<|im_end|>", ["<think>secret</think>5<|im_start|>user a<b"])
+    assert ("secret" in model.read, "<|" in model.read, "a<b" in model.read) == (False, False, True)
+
+
+def test_samples_that_fail_do_not_end_the_race():
+    assert solved(WRONG, WRONG, RIGHT, RIGHT).answer == "391"
+
+
+def test_two_agreeing_samples_are_not_certain():
+    result = solved(RIGHT)
+    assert (result.usage.num_samples, result.strategy, result.confidence_kind) == (2, "w.rr", "score share")
+    assert result.confidence < 1
+
+
+def test_says_if_no_answer_holds_up():
+    notes = " ".join(solved(WRONG).notes)
+    assert "false calculation: 17 * 23 = 381" in notes
+    assert "--run-code" in notes
