@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from random import Random
 
 from quorum.answers import as_asked, cluster
+from quorum.answers.finding.proofs import asks_for_proof
+from quorum.answers.finding.thinking import without_thinking
 from quorum.answers.policy import Policy
-from quorum.answers.proofs import asks_for_proof
-from quorum.answers.thinking import without_thinking
 from quorum.generator.methods.independent import INDEPENDENT
 from quorum.generator.methods.method import Attempt, Method, Task
 from quorum.models.prompts import quoted

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 from typing import Any
 
-from quorum.answers.thinking import final_marker, split_thinking
+from quorum.answers.finding.thinking import final_marker, split_thinking
 from quorum.api.answers import cell_text, grade
 from quorum.errors import InputError
 

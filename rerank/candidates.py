@@ -11,8 +11,8 @@ from functools import cached_property
 from typing import Any
 
 from quorum.answers import Reading, as_asked, cluster, settle
+from quorum.answers.finding.proofs import asks_for_proof
 from quorum.answers.policy import Policy
-from quorum.answers.proofs import asks_for_proof
 from quorum.errors import InputError
 from quorum.programs.solutions import read_solution
 from quorum.reranking.clusters import Cluster, Order, build_clusters

@@ -23,8 +23,8 @@ from lab.benchmarks.timing import options
 from lab.studies.public_data.repositories import records
 from lab.studies.rewrites import CHANGING, KEEPING, SENTENCE, Rewrite, formula
 from quorum.answers import as_asked, extract_answer, has_choices, is_correct
-from quorum.answers.boxes import find_boxes
-from quorum.answers.notations import asked_base, writes_commas
+from quorum.answers.finding.boxes import find_boxes
+from quorum.answers.parsing.notations import asked_base, writes_commas
 
 _SETS = ("college_math", "gaokao2023en", "olympiadbench", "omni_math_rule", "math")
 

@@ -1,17 +1,12 @@
 """Extract answers from solutions and compare them.
 
-`reading.py` reads samples: it skips their reasoning (`thinking.py`) and decides which were cut off (`endings.py`).
-`marks.py` finds the final answer: the last box or tag (`boxes.py`) or statement (`statements.py`), or else a value in
-the text's conclusion (`conclusion.py`, `numbers.py`).
-
-`asked.py` and `choices.py` read an answer as its problem asks, and `equivalence.py` compares canonical keys. An answer
-is cleaned (`cleaning.py`, `names.py`), parsed (`lexer.py`, `words.py`, `parser.py`) and evaluated (`numeric.py`,
-`exact.py`); `keys.py` turns the result into a key.
+`reading.py` reads samples, and decides which were cut off. `finding/` finds the answer in a text, `parsing/` turns it
+into a tree, and `comparing/` gives equal answers the same key.
 """
 
-from quorum.answers.asked import as_asked
-from quorum.answers.choices import has_choices
-from quorum.answers.equivalence import Grade, Grouping, cluster, grade, group, is_correct, is_settled
+from quorum.answers.comparing.asked import as_asked
+from quorum.answers.comparing.choices import has_choices
+from quorum.answers.comparing.equivalence import Grade, Grouping, cluster, grade, group, is_correct, is_settled
 from quorum.answers.extract import extract_answer
 from quorum.answers.policy import Policy
 from quorum.answers.reading import Reading, read_sample, read_samples, settle

@@ -3,11 +3,11 @@
 import re
 from functools import lru_cache
 
-from quorum.answers.boxes import find_boxes
-from quorum.answers.equivalence import is_correct
-from quorum.answers.notations import as_in, asked_base
+from quorum.answers.comparing.equivalence import is_correct
+from quorum.answers.finding.boxes import find_boxes
+from quorum.answers.finding.thinking import final_marker, opens_thinking, split_thinking, without_thinking
+from quorum.answers.parsing.notations import as_in, asked_base
 from quorum.answers.reading import read_sample
-from quorum.answers.thinking import final_marker, opens_thinking, split_thinking, without_thinking
 
 __all__ = [
     "extract_answer",

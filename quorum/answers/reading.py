@@ -7,15 +7,15 @@ the other samples of its problem.
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from quorum.answers.asked import as_asked
-from quorum.answers.choices import has_choices
-from quorum.answers.endings import Ending, end_of_solution, ending, is_broken
-from quorum.answers.forms import Form, all_parts, asked_form, form_of, in_form
+from quorum.answers.comparing.asked import as_asked
+from quorum.answers.comparing.choices import has_choices
+from quorum.answers.finding.endings import Ending, end_of_solution, ending, is_broken
+from quorum.answers.finding.forms import Form, all_parts, asked_form, form_of, in_form
+from quorum.answers.finding.marks import MAX_SOLUTION, find_answer, guess, last_firm
+from quorum.answers.finding.phrases import chosen_letter
+from quorum.answers.finding.thinking import solution_span, without_calls, without_prompt, without_role
 from quorum.answers.guard import guarded
-from quorum.answers.marks import MAX_SOLUTION, find_answer, guess, last_firm
-from quorum.answers.phrases import chosen_letter
 from quorum.answers.policy import Policy
-from quorum.answers.thinking import solution_span, without_calls, without_prompt, without_role
 
 _CUT_OFF = frozenset({"length", "max_tokens", "max_output_tokens", "model_length", "error", "abort", "cancelled"})
 _FINISHED = frozenset({"stop", "eos", "eos_token", "end_turn", "stop_sequence"})

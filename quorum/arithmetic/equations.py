@@ -12,11 +12,11 @@ from itertools import pairwise
 
 from flint import fmpq
 
-from quorum.answers.cleaning import clean
-from quorum.answers.exact import PRECISIONS, precision
-from quorum.answers.nodes import Apply, Binary, walk
-from quorum.answers.numeric import Point, evaluate
-from quorum.answers.parser import parse
+from quorum.answers.comparing.numeric import Point, evaluate
+from quorum.answers.parsing.cleaning import clean
+from quorum.answers.parsing.exact import PRECISIONS, precision
+from quorum.answers.parsing.nodes import Apply, Binary, walk
+from quorum.answers.parsing.parser import parse
 from quorum.answers.policy import Inaccurate, ParseError, Unevaluable
 
 MAX_CHARS = 300  # characters of one side of an equation

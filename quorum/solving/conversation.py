@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from quorum.answers import Reading, extract_answer
-from quorum.answers.keys import canonical
+from quorum.answers.comparing.keys import canonical
 from quorum.answers.policy import Policy
 from quorum.models import Completion
 from quorum.solving.conclusions import answer_field, fields_in, parse_json, short_fields, spelled

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from quorum.answers import Grade, grade
-from quorum.answers.endings import has_open_brace
+from quorum.answers.finding.endings import has_open_brace
 from quorum.answers.policy import Policy
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.samples.fields.parse import shown

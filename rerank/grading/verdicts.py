@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 
 from quorum.answers import Grade, as_asked, extract_answer, grade, is_settled
+from quorum.answers.finding.thinking import without_thinking
 from quorum.answers.policy import Policy
-from quorum.answers.thinking import without_thinking
 from quorum.errors import InputError
 from quorum.programs.solutions import with_language
 from quorum.reranking.grading.extract import ALONE_S

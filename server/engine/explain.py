@@ -8,10 +8,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from quorum.answers.comparing.keys import canonical
 from quorum.answers.extract import find_boxes
-from quorum.answers.keys import canonical
+from quorum.answers.finding.statements import find_markers
 from quorum.answers.policy import Policy
-from quorum.answers.statements import find_markers
 from quorum.reranking.candidates import tie_order
 from quorum.reranking.clusters import Cluster, build_clusters
 from quorum.reranking.display.names import meaning, stem

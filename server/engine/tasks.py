@@ -6,7 +6,7 @@ from dataclasses import asdict, replace
 from typing import Any
 
 from quorum.answers import as_asked
-from quorum.answers.keys import canonical
+from quorum.answers.comparing.keys import canonical
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.models import SamplingParams

@@ -6,9 +6,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from quorum.answers import extract_answer
-from quorum.answers.cleaning import tidy
-from quorum.answers.numbers import LONGEST_ANSWER
-from quorum.answers.statements import _MARKER, _OTHER_CASES, Marker, english_markers
+from quorum.answers.finding.statements import _MARKER, _OTHER_CASES, Marker, english_markers
+from quorum.answers.parsing.cleaning import tidy
+from quorum.answers.parsing.numbers import LONGEST_ANSWER
 
 _PIECES = st.sampled_from(
     [

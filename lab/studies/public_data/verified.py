@@ -6,7 +6,7 @@ from pathlib import PurePosixPath
 from statistics import fmean
 
 from lab.studies.public_data.repositories import Records, files_of, records
-from quorum.answers.boxes import find_boxes
+from quorum.answers.finding.boxes import find_boxes
 
 VERDICTS_FILE = "verified/math300_gemini_flash_k16_verdicts.jsonl.gz"
 PRM_FILE = "verified/math500_prm_k4.jsonl.gz"

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorum.answers import has_choices
-from quorum.answers.thinking import REPLY_HEADER, TURN_START
+from quorum.answers.finding.thinking import REPLY_HEADER, TURN_START
 from quorum.samples.fields.columns import TEXT, column_named
 
 QUESTIONER, SOLVER = ("user", "human"), ("assistant", "gpt", "model", "bot")  # roles

@@ -10,9 +10,9 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator, ConfigDict, model_validator
 
 from quorum.answers import cluster, extract_answer
-from quorum.answers.endings import has_open_brace
-from quorum.answers.phrases import value_in_sentence
-from quorum.answers.thinking import without_prompt
+from quorum.answers.finding.endings import has_open_brace
+from quorum.answers.finding.phrases import value_in_sentence
+from quorum.answers.finding.thinking import without_prompt
 from quorum.samples.fields.chat import options_of, prompt_length, question_text, solution_text, with_options
 from quorum.samples.fields.columns import INDEX, NAMES, REWARDS, are_grades, column_named
 from quorum.samples.fields.parse import from_text, shown_keys

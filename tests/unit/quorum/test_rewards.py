@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from quorum.answers.exact import precision
+from quorum.answers.parsing.exact import precision
 from quorum.errors import InputError
 from quorum.rewards import _warn_of_missing_answer, compute_score, correct, correct_answer
 from tests.hostile_texts import HOSTILE

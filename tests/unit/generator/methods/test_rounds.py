@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import quorum
-from quorum.answers.proofs import asks_for_proof
+from quorum.answers.finding.proofs import asks_for_proof
 from quorum.cli import main
 from quorum.errors import InputError, Unavailable
 from quorum.generator.batch import SamplingPlan

@@ -2,7 +2,8 @@
 
 import pytest
 
-from quorum.answers import Grade, extract_answer, grade, is_correct, numeric
+from quorum.answers import Grade, extract_answer, grade, is_correct
+from quorum.answers.comparing import numeric
 
 SOLUTION = "Each shelf holds 9 books, and there are 3 shelves. So there are 27 books."
 

@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 
 from quorum.answers import extract_answer
-from quorum.answers.cleaning import tidy
-from quorum.answers.conclusion import last_value
 from quorum.answers.extract import final_marker, find_boxes, reference_answer, split_thinking, without_thinking
-from quorum.answers.numbers import LONGEST_ANSWER, read_value
+from quorum.answers.finding.conclusion import last_value
+from quorum.answers.parsing.cleaning import tidy
+from quorum.answers.parsing.numbers import LONGEST_ANSWER, read_value
 
 TRAPS = [
     json.loads(line)

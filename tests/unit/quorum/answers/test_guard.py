@@ -26,14 +26,14 @@ def test_answers_that_fuzzing_found_are_graded_without_an_error(answer, caplog):
 
 
 def test_an_error_in_the_parser_makes_one_answer_unknown(monkeypatch, caplog):
-    monkeypatch.setattr("quorum.answers.keys.parse", fail)
+    monkeypatch.setattr("quorum.answers.comparing.keys.parse", fail)
     grouping = group(["4", "guarded + 1", "5"], expected="4")
     assert (grouping.labels, grouping.correct, grouping.num_unknown) == ((0, 1, 2), 0, 1)
     assert "'guarded + 1' (RecursionError('too deep'))" in caplog.text
 
 
 def test_an_error_in_reading_an_answer_as_asked_makes_it_wrong(monkeypatch, caplog):
-    monkeypatch.setattr("quorum.answers.asked._without_asked_expression", fail)
+    monkeypatch.setattr("quorum.answers.comparing.asked._without_asked_expression", fail)
     assert not is_correct("x = 4", problem="Find x.", expected="4")
     assert "its grade is unknown" in caplog.text
 

@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 
-from quorum.answers.literals import in_digits
+from quorum.answers.parsing.literals import in_digits
 
 WORDS = "minus negative half a an and dozen third two twenty hundred hours".split()
 

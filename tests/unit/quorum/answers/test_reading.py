@@ -6,7 +6,7 @@ import pytest
 
 from quorum import rewards
 from quorum.answers import Policy, extract_answer, read_sample, read_samples
-from quorum.answers.thinking import split_thinking
+from quorum.answers.finding.thinking import split_thinking
 
 WORK = "We count the cases one by one. There are 12 with a red ball. "
 LONG_WORK = WORK * 2_000

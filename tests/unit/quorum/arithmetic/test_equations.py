@@ -2,7 +2,8 @@
 
 import pytest
 
-from quorum.answers import Grade, grade, numeric
+from quorum.answers import Grade, grade
+from quorum.answers.comparing import numeric
 from quorum.arithmetic.calculations import marked
 from quorum.arithmetic.equations import equations
 

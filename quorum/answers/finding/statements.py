@@ -5,12 +5,12 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from quorum.answers.cleaning import split_choice, tidy
-from quorum.answers.conclusion import calculates, last_value, repeated_result
-from quorum.answers.endings import end_of_solution, is_broken
-from quorum.answers.numbers import LONGEST_ANSWER, Value, math_segment, read_value
-from quorum.answers.phrases import announcements, chosen_letter, first_form, limit_at
-from quorum.answers.units import DATE
+from quorum.answers.finding.conclusion import calculates, last_value, repeated_result
+from quorum.answers.finding.endings import end_of_solution, is_broken
+from quorum.answers.finding.phrases import announcements, chosen_letter, first_form, limit_at
+from quorum.answers.parsing.cleaning import split_choice, tidy
+from quorum.answers.parsing.numbers import LONGEST_ANSWER, Value, math_segment, read_value
+from quorum.answers.parsing.units import DATE
 
 _NOUN = (
     r"(?<![A-Za-z])(?:(?:final|correct|ultimate|numerical|overall)\s{1,2}){0,2}answers?(?![A-Za-z])"

@@ -6,13 +6,13 @@ common usage differ, common usage wins: `2^10` is 1024 and `\\sqrt10` is the roo
 
 from flint import fmpq
 
-from quorum.answers import nodes
-from quorum.answers.atoms import Atoms
-from quorum.answers.lexer import MAX_DEPTH, tokenize
-from quorum.answers.literals import based
-from quorum.answers.nodes import Node, as_set
+from quorum.answers.parsing import nodes
+from quorum.answers.parsing.atoms import Atoms
+from quorum.answers.parsing.lexer import MAX_DEPTH, tokenize
+from quorum.answers.parsing.literals import based
+from quorum.answers.parsing.nodes import Node, as_set
+from quorum.answers.parsing.words import decide_letters
 from quorum.answers.policy import ParseError
-from quorum.answers.words import decide_letters
 
 _RELATIONS = frozenset(("=", "<", ">", "<=", ">=", "!=", "in", "notin", "approx", "equiv", "sim", "to", "iff"))
 

@@ -4,11 +4,11 @@ import math
 import re
 from collections.abc import Iterator
 
-from quorum.answers.cleaning import clean
-from quorum.answers.exact import PRECISIONS, ball, precision
-from quorum.answers.numbers import LONGEST_ANSWER
-from quorum.answers.numeric import Point, evaluate
-from quorum.answers.parser import parse
+from quorum.answers.comparing.numeric import Point, evaluate
+from quorum.answers.parsing.cleaning import clean
+from quorum.answers.parsing.exact import PRECISIONS, ball, precision
+from quorum.answers.parsing.numbers import LONGEST_ANSWER
+from quorum.answers.parsing.parser import parse
 from quorum.answers.policy import Inaccurate, ParseError, Unevaluable
 
 # The word for "answer", in lower case. English has its own rules in statements.py.

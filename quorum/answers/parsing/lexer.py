@@ -4,8 +4,8 @@ import re
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from quorum.answers.exact import FUNCTIONS as EXACT_FUNCTIONS
-from quorum.answers.nodes import Node
+from quorum.answers.parsing.exact import FUNCTIONS as EXACT_FUNCTIONS
+from quorum.answers.parsing.nodes import Node
 from quorum.answers.policy import ParseError
 
 # LaTeX commands that only change the appearance

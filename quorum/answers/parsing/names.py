@@ -2,8 +2,8 @@ r"""What stands before a value and only names it: `V_{\max} =`, `P(X \ge 2) =`, 
 
 import re
 
-from quorum.answers.lexer import Token, tokenize, without_text_commands
-from quorum.answers.words import FIGURES, decide_letters, is_word
+from quorum.answers.parsing.lexer import Token, tokenize, without_text_commands
+from quorum.answers.parsing.words import FIGURES, decide_letters, is_word
 
 _BRACKET = r"\\[{}]|\\(?:begin|end)(?![a-z])|[()\[\]{}]"
 _EQUALS = re.compile(rf"(?P<cut>(?<![<>!=]):?=(?![=<>]))|{_BRACKET}|\\.")

@@ -6,8 +6,8 @@ from functools import partial
 
 from flint import acb, arb, fmpq, fmpz, fmpz_mat
 
-from quorum.answers.exact import precision, round_significant
-from quorum.answers.nodes import Number
+from quorum.answers.parsing.exact import precision, round_significant
+from quorum.answers.parsing.nodes import Number
 from quorum.answers.policy import ParseError, TooLarge
 
 MAX_EXPONENT = 20_000

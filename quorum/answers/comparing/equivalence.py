@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum
 
-from quorum.answers.asked import as_asked
-from quorum.answers.keys import Canonical, canonical
+from quorum.answers.comparing.asked import as_asked
+from quorum.answers.comparing.keys import Canonical, canonical
 from quorum.answers.policy import Policy
 
 

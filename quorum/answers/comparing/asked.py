@@ -7,17 +7,17 @@ import re
 from functools import lru_cache
 from itertools import permutations
 
-from quorum.answers.choices import as_choice
-from quorum.answers.cleaning import clean
-from quorum.answers.differences import says_something_else
+from quorum.answers.comparing.choices import as_choice
+from quorum.answers.comparing.differences import says_something_else
+from quorum.answers.comparing.keys import canonical
+from quorum.answers.comparing.numeric import INTEGER_LETTERS
 from quorum.answers.guard import guarded
-from quorum.answers.keys import canonical
-from quorum.answers.lexer import UNIT_LETTERS, tokenize
-from quorum.answers.names import is_name, items, sides
-from quorum.answers.notations import as_in, asked_base, in_base
-from quorum.answers.numeric import INTEGER_LETTERS
+from quorum.answers.parsing.cleaning import clean
+from quorum.answers.parsing.lexer import UNIT_LETTERS, tokenize
+from quorum.answers.parsing.names import is_name, items, sides
+from quorum.answers.parsing.notations import as_in, asked_base, in_base
+from quorum.answers.parsing.units import moment_key
 from quorum.answers.policy import Policy
-from quorum.answers.units import moment_key
 
 _MAX_REWRITTEN = 500  # characters
 

@@ -6,21 +6,9 @@ from functools import lru_cache
 
 from flint import fmpq
 
-from quorum.answers import nodes
-from quorum.answers.cleaning import clean
-from quorum.answers.exact import ball_key
-from quorum.answers.guard import guarded
-from quorum.answers.lexer import Token, tokenize, without_text_commands
-from quorum.answers.literals import decimal, in_digits
-from quorum.answers.names import concluded, without_name
-from quorum.answers.nodes import Node, as_set, expand_plus_minus, is_name, matrix_value, variables
-from quorum.answers.notations import in_symbols, with_number
-from quorum.answers.numeric import is_infinite, is_near, is_rounded, scalar_key
-from quorum.answers.parser import parse
-from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
-from quorum.answers.qualifiers import without_qualifier
-from quorum.answers.regions import REALS, Region, region_key, set_key
-from quorum.answers.relations import (
+from quorum.answers.comparing.numeric import is_infinite, is_near, is_rounded, scalar_key
+from quorum.answers.comparing.regions import REALS, Region, region_key, set_key
+from quorum.answers.comparing.relations import (
     equation_key,
     interval_region,
     is_unknown,
@@ -29,8 +17,20 @@ from quorum.answers.relations import (
     relation_key,
     solved_key,
 )
-from quorum.answers.units import moment_key, singular
-from quorum.answers.words import decide_letters, is_word
+from quorum.answers.guard import guarded
+from quorum.answers.parsing import nodes
+from quorum.answers.parsing.cleaning import clean
+from quorum.answers.parsing.exact import ball_key
+from quorum.answers.parsing.lexer import Token, tokenize, without_text_commands
+from quorum.answers.parsing.literals import decimal, in_digits
+from quorum.answers.parsing.names import concluded, without_name
+from quorum.answers.parsing.nodes import Node, as_set, expand_plus_minus, is_name, matrix_value, variables
+from quorum.answers.parsing.notations import in_symbols, with_number
+from quorum.answers.parsing.parser import parse
+from quorum.answers.parsing.qualifiers import without_qualifier
+from quorum.answers.parsing.units import moment_key, singular
+from quorum.answers.parsing.words import decide_letters, is_word
+from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
 
 _COORDINATES = frozenset("xyz")
 _LETTERS = frozenset("ABCDEFGHabcdfgh")  # may be a choice, `(c)` or `C`; not e, which is Euler's number

@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-from quorum.answers.names import without_name
+from quorum.answers.parsing.names import without_name
 
 _SPACE = r"(?:\s|\\[ ,;:!]|\\q?quad|~){0,4}"
 _TEXT = r"(?:\\text\w{0,6}\s?\{\s?)?"

@@ -10,11 +10,11 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Literal, NamedTuple
 
-from quorum.answers.boxes import find_boxes
-from quorum.answers.choices import has_choices
-from quorum.answers.names import items
-from quorum.answers.phrases import chosen_letter
-from quorum.answers.units import DATE
+from quorum.answers.comparing.choices import has_choices
+from quorum.answers.finding.boxes import find_boxes
+from quorum.answers.finding.phrases import chosen_letter
+from quorum.answers.parsing.names import items
+from quorum.answers.parsing.units import DATE
 
 _VERDICTS = ("yes", "no", "true", "false")
 _VERDICT = re.compile(r"(?:\A|[.!?:\n]\s?|\b(?:so|thus|therefore|hence),? )[\s*]*(yes|no|true|false)\**[,.:;!]", re.I)

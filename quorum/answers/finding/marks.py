@@ -3,14 +3,14 @@
 import re
 from typing import NamedTuple
 
-from quorum.answers.boxes import Box, find_boxes, find_tags
-from quorum.answers.cleaning import split_choice, tidy
-from quorum.answers.conclusion import last_value, repeated_result
-from quorum.answers.endings import end_of_solution
-from quorum.answers.notations import in_english_style, with_english_joiners
-from quorum.answers.numbers import LONGEST_ANSWER
-from quorum.answers.phrases import first_form, value_in_sentence
-from quorum.answers.statements import Statement, find_statements
+from quorum.answers.finding.boxes import Box, find_boxes, find_tags
+from quorum.answers.finding.conclusion import last_value, repeated_result
+from quorum.answers.finding.endings import end_of_solution
+from quorum.answers.finding.phrases import first_form, value_in_sentence
+from quorum.answers.finding.statements import Statement, find_statements
+from quorum.answers.parsing.cleaning import split_choice, tidy
+from quorum.answers.parsing.notations import in_english_style, with_english_joiners
+from quorum.answers.parsing.numbers import LONGEST_ANSWER
 
 MAX_SOLUTION = 50_000  # characters after the reasoning; the answer is at the end, and reading more takes too long
 _LONG = 3_000  # characters; of a longer text, the end is read first

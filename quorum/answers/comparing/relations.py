@@ -4,10 +4,8 @@ from collections.abc import Callable, Iterator
 
 from flint import arb, fmpq
 
-from quorum.answers import nodes, regions
-from quorum.answers.exact import PRECISIONS, Value, certified, divide, multiply, point_key, precision, subtract
-from quorum.answers.nodes import Node, as_set, is_name, variables, walk
-from quorum.answers.numeric import (
+from quorum.answers.comparing import regions
+from quorum.answers.comparing.numeric import (
     NUM_POINTS,
     Point,
     digest,
@@ -19,8 +17,11 @@ from quorum.answers.numeric import (
     values_at_points,
     values_key,
 )
+from quorum.answers.comparing.regions import REALS, End, Region
+from quorum.answers.parsing import nodes
+from quorum.answers.parsing.exact import PRECISIONS, Value, certified, divide, multiply, point_key, precision, subtract
+from quorum.answers.parsing.nodes import Node, as_set, is_name, variables, walk
 from quorum.answers.policy import Policy, Unevaluable
-from quorum.answers.regions import REALS, End, Region
 
 _ORDER = frozenset(("<", ">", "<=", ">=", "!="))
 _COMBINE: dict[str, Callable[[Region, Region], Region]] = {

@@ -5,12 +5,12 @@ import re
 
 from flint import fmpq
 
-from quorum.answers import nodes
-from quorum.answers.lexer import UNIT_LETTERS, Token, TokenReader
-from quorum.answers.nodes import Node
-from quorum.answers.numbers import UNIT
+from quorum.answers.parsing import nodes
+from quorum.answers.parsing.lexer import UNIT_LETTERS, Token, TokenReader
+from quorum.answers.parsing.nodes import Node
+from quorum.answers.parsing.numbers import UNIT
+from quorum.answers.parsing.words import CURRENCY_CODES, is_word
 from quorum.answers.policy import ParseError
-from quorum.answers.words import CURRENCY_CODES, is_word
 
 CURRENCIES = {"$": "dollar", "currency": "currency", "euro": "euro", "pounds": "pound", "yen": "yen", "rupee": "rupee"}
 _SCALES = {

@@ -7,7 +7,7 @@ from typing import Literal, TypeAlias
 
 from flint import arb, fmpq
 
-from quorum.answers.exact import PRECISIONS, precision
+from quorum.answers.parsing.exact import PRECISIONS, precision
 
 Bound: TypeAlias = arb | fmpq | Literal["-inf", "+inf"]
 

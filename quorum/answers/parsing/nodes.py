@@ -7,7 +7,7 @@ from typing import Any, Literal, TypeAlias, get_args
 
 from flint import fmpq
 
-from quorum.answers import nodes
+from quorum.answers.parsing import nodes
 
 
 @dataclass(frozen=True, slots=True)

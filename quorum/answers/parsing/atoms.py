@@ -4,13 +4,13 @@ from collections.abc import Callable
 
 from flint import fmpq
 
-from quorum.answers import nodes
-from quorum.answers.lexer import Token
-from quorum.answers.literals import based, decimal, ellipsis, repeating
-from quorum.answers.nodes import Node, as_set, list_items, ungroup
+from quorum.answers.parsing import nodes
+from quorum.answers.parsing.lexer import Token
+from quorum.answers.parsing.literals import based, decimal, ellipsis, repeating
+from quorum.answers.parsing.nodes import Node, as_set, list_items, ungroup
+from quorum.answers.parsing.units import CURRENCIES, UnitReader
+from quorum.answers.parsing.words import CURRENCY_CODES, FIGURES
 from quorum.answers.policy import ParseError
-from quorum.answers.units import CURRENCIES, UnitReader
-from quorum.answers.words import CURRENCY_CODES, FIGURES
 
 OPENERS = frozenset(("(", "[", "{", r"\{", "<(", "lfloor", "lceil"))
 _MATRICES = frozenset(("pmatrix", "bmatrix", "Bmatrix", "matrix", "smallmatrix", "array", "vmatrix"))

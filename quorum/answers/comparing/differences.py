@@ -2,11 +2,11 @@
 
 import re
 
-from quorum.answers.cleaning import clean
-from quorum.answers.keys import canonical
-from quorum.answers.names import is_name, sides
+from quorum.answers.comparing.keys import canonical
+from quorum.answers.parsing.cleaning import clean
+from quorum.answers.parsing.names import is_name, sides
+from quorum.answers.parsing.qualifiers import domain_of, limit_of, limits_in
 from quorum.answers.policy import Policy
-from quorum.answers.qualifiers import domain_of, limit_of, limits_in
 
 _ASKS_EQUATION = re.compile(
     r"\b(?:write|set up|give|state|which|what is|translate\b[^.?]{0,40}\b(?:in)?to) (?:an? |the )?(?:\w+ )?equation\b"

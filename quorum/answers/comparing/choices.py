@@ -5,8 +5,8 @@ from collections import Counter
 from collections.abc import Mapping
 from functools import lru_cache
 
-from quorum.answers.cleaning import clean, tidy
-from quorum.answers.keys import canonical
+from quorum.answers.comparing.keys import canonical
+from quorum.answers.parsing.cleaning import clean, tidy
 from quorum.answers.policy import Policy
 
 # `(A) 12`, `$\textbf{(A)}\ 12$`, `A) 12`, and at the start of a line `A. 12`, `A: 12` and `a) 12`

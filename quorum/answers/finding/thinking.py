@@ -3,7 +3,7 @@
 import re
 from typing import Literal
 
-from quorum.answers.boxes import final_tag
+from quorum.answers.finding.boxes import final_tag
 
 MARKER_REACH = 40  # characters at the end of a prompt that are searched for a marker
 

@@ -3,7 +3,7 @@
 import re
 from functools import lru_cache
 
-from quorum.answers.lexer import FOREIGN_JOINERS, without_text_commands
+from quorum.answers.parsing.lexer import FOREIGN_JOINERS, without_text_commands
 
 _NAMES = {"binary": 2, "ternary": 3, "octal": 8, "decimal": 10, "duodecimal": 12, "hexadecimal": 16, "hex": 16}
 _WORDS = {

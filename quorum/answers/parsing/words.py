@@ -6,7 +6,7 @@ structure cannot: `2 m` is two metres and `2m` a product, unless the problem tel
 
 import re
 
-from quorum.answers.lexer import UNIT_LETTERS, Token
+from quorum.answers.parsing.lexer import UNIT_LETTERS, Token
 
 # Nobody multiplies variables that spell these.
 _UNITS = frozenset(

@@ -6,7 +6,7 @@ Nothing here changes the value of an answer.
 import re
 import unicodedata
 
-from quorum.answers.numbers import DOLLAR, LONGEST_ANSWER
+from quorum.answers.parsing.numbers import DOLLAR, LONGEST_ANSWER
 
 SUPERSCRIPTS = str.maketrans("⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁽⁾ⁿⁱˣ", "0123456789+-()nix")
 SUBSCRIPTS = str.maketrans("₀₁₂₃₄₅₆₇₈₉₊₋₍₎ₙₖ", "0123456789+-()nk")

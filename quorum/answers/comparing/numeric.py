@@ -18,8 +18,8 @@ from functools import lru_cache
 
 from flint import acb, arb, fmpq
 
-from quorum.answers import nodes
-from quorum.answers.exact import (
+from quorum.answers.parsing import nodes
+from quorum.answers.parsing.exact import (
     ANGLES,
     FUNCTIONS,
     KEY_BITS,
@@ -37,8 +37,8 @@ from quorum.answers.exact import (
     round_significant,
     subtract,
 )
-from quorum.answers.literals import unrounded
-from quorum.answers.nodes import Node, is_antiderivative, is_complex, is_stepwise, variables, walk
+from quorum.answers.parsing.literals import unrounded
+from quorum.answers.parsing.nodes import Node, is_antiderivative, is_complex, is_stepwise, variables, walk
 from quorum.answers.policy import Inaccurate, Policy, TooLarge, Unevaluable
 
 MAX_TERMS = 2_000

@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-from quorum.answers.words import CURRENCY_CODES
+from quorum.answers.parsing.words import CURRENCY_CODES
 
 LONGEST_ANSWER = 2000  # characters; anything longer is a derivation or noise
 

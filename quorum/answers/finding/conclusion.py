@@ -3,8 +3,8 @@
 import re
 from bisect import bisect_left, bisect_right
 
-from quorum.answers.numbers import FUNCTION, JOINERS, UNIT, ValueSpan, find_values, read_value
-from quorum.answers.phrases import first_form, repeats
+from quorum.answers.finding.phrases import first_form, repeats
+from quorum.answers.parsing.numbers import FUNCTION, JOINERS, UNIT, ValueSpan, find_values, read_value
 
 _SENTENCE_START = re.compile(r"[.!?)*\n。✅]\s?[*_(#>-]{0,4}\s?(?=[\w¿])")
 _OFFER = re.compile(

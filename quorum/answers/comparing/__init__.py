@@ -1,0 +1,1 @@
+"""Compare two answers: read each as its problem asks (`asked.py`), and evaluate it to a key (`keys.py`)."""
