@@ -27,8 +27,8 @@ class Weights(NamedTuple):
 
 
 RAW = Weights(0.0, 1.0, 0.0)
-# `python -m lab.studies.local_verifier` fits these on training problems, and replays the race for each `MIN_SCORE`.
-FITTED = Weights(0.0, 0.5, -3.0)
+# Set by hand, not fitted to data: the scores are not calibrated, and their gain over the vote is unmeasured.
+DEFAULT_WEIGHTS = Weights(0.0, 0.5, -3.0)
 MIN_SCORE = 0.3
 
 
@@ -37,7 +37,7 @@ class LocalEvaluator:
     """Scores solutions without their reasoning, one after another."""
 
     engine: ReplyScorer
-    weights: Weights = FITTED
+    weights: Weights = DEFAULT_WEIGHTS
     num_tokens: int = field(default=0, init=False)
     min_score = MIN_SCORE
 

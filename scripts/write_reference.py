@@ -10,6 +10,7 @@ import argparse
 import json
 import re
 from collections.abc import Iterator
+from dataclasses import is_dataclass
 from importlib import import_module
 from pathlib import Path
 from typing import Any, get_args
@@ -123,7 +124,9 @@ def with_default(key: str, field: FieldInfo) -> str:
     """The setting as a recipe has it by default; only its name if it is off."""
     if field.is_required():
         return f"`{key}`, required"
-    return f"`{key}`" if field.default is None or field.default_factory else f"`{key}: {json.dumps(field.default)}`"
+    if field.default is None or field.default_factory or is_dataclass(field.default):
+        return f"`{key}`"
+    return f"`{key}: {json.dumps(field.default)}`"
 
 
 def classes(annotation: Any) -> list[type]:

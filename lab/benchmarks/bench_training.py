@@ -128,9 +128,10 @@ def compare_with_trl(recipe: SsftRecipe, folder: Path) -> None:
 
 def trl_steps(recipe: SsftRecipe, folder: Path) -> tuple[int, list[float], int]:
     """The peak of TRL's second step, the seconds of the later ones, and the tokens of a step."""
-    import trl  # type: ignore[import-not-found, unused-ignore]
     from datasets import Dataset
     from transformers import TrainerCallback
+    from trl.trainer.sft_config import SFTConfig
+    from trl.trainer.sft_trainer import SFTTrainer
 
     counter, marks = TensorCounter(), list[float]()
 
@@ -146,7 +147,7 @@ def trl_steps(recipe: SsftRecipe, folder: Path) -> tuple[int, list[float], int]:
             marks.append(time.process_time())
 
     rows = [json.loads(line) for line in recipe.data[0].path.read_bytes().splitlines()]
-    config = trl.SFTConfig(
+    config = SFTConfig(
         output_dir=str(folder / "trl"),
         max_steps=2 + NUM_TIMED,
         per_device_train_batch_size=len(rows),
@@ -160,15 +161,16 @@ def trl_steps(recipe: SsftRecipe, folder: Path) -> tuple[int, list[float], int]:
         disable_tqdm=True,
     )
     with warnings.catch_warnings(action="ignore"):
-        trainer = trl.SFTTrainer(
-            recipe.model.from_,
+        trainer = SFTTrainer(
+            recipe.model.from_ or "",
             config,
             train_dataset=Dataset.from_list(rows),
             processing_class=load_tokenizer(recipe.model.from_ or ""),
             callbacks=[Measure()],
         )
         trainer.train()
-    num_tokens = sum(len(row["input_ids"]) for row in trainer.train_dataset)
+    tokenized: Any = trainer.train_dataset
+    num_tokens = sum(len(row["input_ids"]) for row in tokenized)
     return counter.peak, [end - start for start, end in itertools.pairwise(marks)], num_tokens
 
 

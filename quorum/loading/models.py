@@ -150,14 +150,14 @@ def load_evaluator(
 
 
 def _local(generator: Sampler | None, *, calibrated: bool, step_score: StepScore | None) -> Evaluator:
-    from quorum.evaluator.local import FITTED, RAW, LocalEvaluator
+    from quorum.evaluator.local import DEFAULT_WEIGHTS, RAW, LocalEvaluator
     from quorum.models.llama_engine import LlamaEngine
 
     if step_score is not None:
         raise no_steps(step_score, LOCAL)
     engine = generator if isinstance(generator, LlamaEngine) else LlamaEngine()
     engine.keeps_cache = True
-    return LocalEvaluator(engine, FITTED if calibrated else RAW)
+    return LocalEvaluator(engine, DEFAULT_WEIGHTS if calibrated else RAW)
 
 
 def _reranker(path: str) -> Evaluator:

@@ -24,7 +24,8 @@ class NamedModels:
 
     @property
     def named_evaluator(self) -> str | None:
-        return named_evaluator(self.generator, self.evaluator, self.options.method)
+        named = named_evaluator(self.generator, self.evaluator, self.options.method)
+        return named if isinstance(named, str) else None
 
     @explained_imports()
     def __call__(self) -> Models:

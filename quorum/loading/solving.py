@@ -1,7 +1,6 @@
 """From the user's options to loaded models. Python, the commands and the server all take these two steps."""
 
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 from quorum.loading import models as load
 from quorum.loading.calibration import before_loading, load_calibrations
@@ -13,10 +12,8 @@ from quorum.reranking.options import make_selector
 from quorum.solving.options import NONE, SolverOptions, selector_options
 from quorum.solving.solver import check_rounds, stop_rule
 
-Model = TypeVar("Model")
 
-
-def named_evaluator(generator: object, evaluator: Model | None, method: str | None) -> Model | str | None:
+def named_evaluator(generator: object, evaluator: str | Evaluator | None, method: str | None) -> str | Evaluator | None:
     """The evaluator to load, with its default filled in. None if there is none, or if the generator criticizes."""
     if evaluator is not None:
         return None if evaluator == NONE else evaluator
