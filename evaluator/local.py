@@ -27,8 +27,8 @@ class Weights(NamedTuple):
 
 
 RAW = Weights(0.0, 1.0, 0.0)
-# Set by hand, not fitted to data: the scores are not calibrated, and their gain over the vote is unmeasured.
-DEFAULT_WEIGHTS = Weights(0.0, 0.5, -3.0)
+# `python -m lab.studies.local_verifier` fits the weights and compares thresholds, on training problems.
+DEFAULT_WEIGHTS = Weights(-1.85, 0.61, -3.83)
 MIN_SCORE = 0.3
 
 

@@ -1,0 +1,99 @@
+"""Fit the weights of `--evaluator local`, replay its race, and measure its gain. Needs no model, and takes seconds.
+
+python -m lab.studies.local_verifier
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import permutations
+
+import numpy as np
+from sklearn.linear_model import LogisticRegression
+
+from lab.studies.comparison import accuracy, gain
+from lab.studies.local_verifier.record import SETS, recorded_rows
+from lab.studies.results import estimates
+from quorum.arithmetic.claims import false_calculations
+from quorum.evaluator.local import DEFAULT_WEIGHTS, MIN_SCORE, Weights
+from quorum.loading.local import LOCAL_N
+from quorum.reranking.display.tables import Table
+from quorum.reranking.grading.grade import GradedProblem, grade_rows
+from quorum.reranking.stopping.race import Race
+from quorum.reranking.strategies import VOTE
+from quorum.samples import Row
+
+PARTS = {
+    "arithmetic alone": DEFAULT_WEIGHTS._replace(verdict=0.0),
+    "verdict alone": DEFAULT_WEIGHTS._replace(false_calculation=0.0),
+    "both": DEFAULT_WEIGHTS,
+}
+LEADS, MIN_SCORES = (1, 2, 3), (0.0, 0.1, 0.3, 0.5, 0.7)
+
+
+def scored(rows: Sequence[Row], weights: Weights) -> Sequence[GradedProblem]:
+    def with_score(row: Row) -> Row:
+        is_false = bool(false_calculations(row.generation))
+        score = weights.score(row.number("logit") or 0.0, is_false)
+        return row.model_copy(update={"reward_model_score": score, "false_calculation": float(is_false)})
+
+    return grade_rows(map(with_score, rows), workers=1).problems
+
+
+def fit(problems: Sequence[GradedProblem]) -> Weights:
+    """A logistic regression on the samples that vote."""
+    voters = [(c, right) for p in problems for c, right in zip(p.candidates, p.is_right, strict=True) if c.answer]
+    features = [[c.columns["logit"], c.columns["false_calculation"]] for c, _ in voters]
+    model = LogisticRegression().fit(features, [right for _, right in voters])
+    return Weights(*(round(float(weight), 2) for weight in (*model.intercept_, *model.coef_[0])))
+
+
+def gains(sets: Mapping[str, Sequence[Row]]) -> Iterator[dict[str, str]]:
+    """The weighted vote with each part of the score, against the majority vote."""
+    for name, rows in sets.items():
+        results = {part: estimates(scored(rows, weights)) for part, weights in PARTS.items()}
+        vote_P = results["both"][VOTE].values
+        row = {"set": name, "problems": str(len(vote_P)), "vote, %": accuracy(vote_P)}
+        row |= {part: gain(result["w.rr"].values, vote_P) for part, result in results.items()}
+        yield row | {"a perfect verifier": gain(results["both"]["pass"].values, vote_P)}
+
+
+def race(problem: GradedProblem, order: Sequence[int], *, lead: float, min_score: float) -> tuple[bool, int]:
+    """Whether the answer is right, and the tokens that it took. The race also ends when the recorded samples do."""
+    standings, totals, num_tokens = Race(lead, budget=LOCAL_N), dict[int, float](), 0
+    for index in order:
+        candidate, label = problem.candidates[index], problem.labels[index]
+        score = candidate.score or 0.0
+        num_tokens += candidate.num_tokens or 0
+        standings.add(label if score >= min_score else None, score)
+        if label is not None:
+            totals[label] = totals.get(label, 0.0) + score
+        if standings.reason:
+            break
+    return problem.is_correct(max(totals, key=totals.__getitem__, default=None)), num_tokens
+
+
+def races(problems: Sequence[GradedProblem]) -> Iterator[dict[str, str]]:
+    """Each rule, on every order of the samples. On a CPU, the time grows with the tokens."""
+    orders = [(problem, order) for problem in problems for order in permutations(range(len(problem.candidates)))]
+    for lead in LEADS:
+        row = {"lead": str(lead)}
+        for min_score in MIN_SCORES:
+            right, tokens = np.mean([race(*pair, lead=lead, min_score=min_score) for pair in orders], axis=0)
+            row[f"scores from {min_score}"] = f"{right:.1%}, {tokens:.0f} tokens"
+        yield row
+
+
+def main() -> None:
+    sets = {name: rows for name in SETS if (rows := recorded_rows(name))}
+    training = {name: scored(rows, DEFAULT_WEIGHTS) for name, rows in sets.items() if name.endswith("train")}
+    own = [*training["gsm8k-train"], *training["math-train"]]
+    print(f"fitted: {fit([p for problems in training.values() for p in problems])}\nin use: {DEFAULT_WEIGHTS}")
+    print("", Table.of(gains(sets)), "The race on the model's own training samples:", Table.of(races(own)), sep="\n\n")
+    failed = Counter(
+        right for p in own for c, right in zip(p.candidates, p.is_right, strict=True) if (c.score or 0.0) < MIN_SCORE
+    )
+    print(f"\nOf {failed.total()} such samples with a score below {MIN_SCORE}, {failed[True]} are right.")
+
+
+if __name__ == "__main__":
+    main()
