@@ -69,10 +69,14 @@ def _notebook_options() -> list[str]:
     return options
 
 
-@cache
 def check_interpreter() -> None:
     """Run a call that uses PACKAGES. Raises InputError, with the cause and the fix, if that fails."""
     check_available()
+    _check_packages()
+
+
+@cache
+def _check_packages() -> None:
     imports = f"import {', '.join(PACKAGES)}"
     sources = [folder / "__init__.py" for folder in package_folders() if folder.name in PACKAGES]
     if not all(os.path.exists(importlib.util.cache_from_source(str(source))) for source in sources):
@@ -173,7 +177,7 @@ def _sandbox(seccomp: int, options: Sequence[str]) -> list[str]:
             binds += ["--ro-bind", str(root), str(root)]
     bwrap = shutil.which("bwrap") or "bwrap"
     apart = ["--unshare-all", "--die-with-parent", "--new-session", "--cap-drop", "ALL", "--clearenv"]
-    # Without /proc, Python's Docker image does not find libpython, and conda's NumPy has moved away from its BLAS.
+    # Python's Docker image finds libpython, and conda's NumPy its BLAS, by relative paths that break in the sandbox.
     apart += ["--setenv", "LD_LIBRARY_PATH", str(roots[-1] / "lib")]
     scratch = ["--size", str(2 * FILE_BYTES), "--tmpfs"] if _limits_size(bwrap) else ["--dir"]
     places = ["--dev", "/dev", *scratch, "/tmp", "--chdir", "/tmp"]

@@ -120,14 +120,12 @@ def rerank_route(cell: Cell) -> dict[str, Any]:
 
 
 def chat_route(cell: Cell) -> dict[str, Any]:
-    size = {"n": cell.n} if cell.n > 1 else {"temperature": 0}  # n = 1 means the default there
     messages = [{"role": "user", "content": cell.question}]
-    return cell.post("/v1/chat/completions", model="any", messages=messages, **size, **cell.options)["quorum"]
+    return cell.post("/v1/chat/completions", model="any", messages=messages, n=cell.n, seed=0, **cell.options)["quorum"]
 
 
 def responses_route(cell: Cell) -> dict[str, Any]:
-    size = {"n": cell.n} if cell.n > 1 else {"temperature": 0}
-    return cell.post("/v1/responses", model="any", input=cell.question, **size, **cell.options)["quorum"]
+    return cell.post("/v1/responses", model="any", input=cell.question, n=cell.n, seed=0, **cell.options)["quorum"]
 
 
 CHOOSING: dict[str, Callable[[Cell], dict[str, Any]]] = {
@@ -192,6 +190,8 @@ def row_of(cell: Cell) -> dict[str, Any]:
     """The result of each entry point, or its refusal as a string."""
     found: dict[str, Any] = {}
     for name, choose in CHOOSING.items():
+        if cell.n == 1 and choose in (chat_route, responses_route):
+            continue  # a chat always votes: `n: 1` means the default there
         try:
             result = choose(cell)
             found[name] = {key: result[key] for key in ("answer", "confidence", "confidence_kind", "strategy")}

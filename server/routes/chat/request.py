@@ -156,6 +156,8 @@ class ChatRequest(VoteOptions):
             raise ValueError(f"`{refused[0]}` is not supported. Remove it.")
         if fixed := sorted(OPTIONS.keys() & (self.model_extra or ())):
             raise ValueError(f"This route does not take `{fixed[0]}`. Set it in the server's settings.")
+        if not all(tool.get("type") or tool.get("function") for tool in self.tools or ()):
+            raise ValueError('Each of the `tools` needs a type, as in {"type": "function", "function": {...}}.')
         if len(self.question) > MAX_TEXT:
             raise ValueError(f"The last user message must be at most {MAX_TEXT} characters.")
         calls = [(message.tool_calls, message.reasoning, message.reasoning_details) for message in self.messages]
