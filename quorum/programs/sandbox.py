@@ -110,7 +110,8 @@ def package_folders() -> list[Path]:
 
 def _main_of(module: str) -> str:
     name = f"{_PACKAGE.replace('/', '.')}.{module}"
-    return f"import sys; sys.path.append({_MODULES!r}); from {name} import main; main()"
+    set_up = f"import os, sys; del os.environ['LD_LIBRARY_PATH']; sys.path.append({_MODULES!r})"
+    return f"{set_up}; from {name} import main; main()"
 
 
 @cache

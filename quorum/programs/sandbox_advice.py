@@ -16,7 +16,7 @@ def advice(error: str) -> str:
     if "Unknown option" in error:
         return f"bubblewrap is too old ({reason}). Install version 0.5 or later."
     if _IS_FORBIDDEN.search(error):
-        return f"bubblewrap cannot start a program: {reason}. {_allow_namespaces()}"
+        return f"bubblewrap cannot start a program: {reason}. Allow user namespaces. {_allow_namespaces()}"
     if re.search(r"memory|map segment", error, re.IGNORECASE):
         return f"Python has too little memory in the sandbox: {reason}. Raise `ulimit -v` to 2097152 or more."
     return (
@@ -32,11 +32,11 @@ def _allow_namespaces() -> str:
         profile = f"abi <abi/4.0>, profile bwrap {shutil.which('bwrap')} flags=(unconfined) {{ userns, }}"
         path = "/etc/apparmor.d/bwrap"
         command = f"echo '{profile}' | sudo tee {path} && sudo apparmor_parser -r {path}"
-        return f"AppArmor forbids its user namespaces. Run: {command}"
+        return f"AppArmor forbids them. Run: {command}"
     for name, value in _SYSCTLS.items():
         if _sysctl(name) == "0":
-            return f"User namespaces are turned off. Run: sudo sysctl {name}={value}"
-    return "It needs user namespaces. In a systemd unit, set RestrictNamespaces=no; in a container, turn off seccomp."
+            return f"They are turned off. Run: sudo sysctl {name}={value}"
+    return "In a systemd unit, set RestrictNamespaces=no; in a container, turn off seccomp."
 
 
 def _sysctl(name: str) -> str | None:

@@ -20,7 +20,7 @@ from types import FrameType, ModuleType, SimpleNamespace
 from quorum.programs.inside.limits import limit_process
 
 MAX_FRAMES = 3  # of a traceback
-NO_PROCESSES = "This sandbox cannot start processes. Use a plain loop.\n"
+NO_PROCESSES = "PermissionError: this sandbox cannot start processes. Use a plain loop.\n"
 _FENCED = re.compile(r"\s*```\w*[ ]*\n(.*)```\s*", re.DOTALL)
 _CELL = "<cell "
 

@@ -41,12 +41,13 @@ def test_confidence_is_the_probability_of_being_correct() -> None:
 
 
 def test_a_stated_risk_is_kept_on_new_problems() -> None:
-    vote = calibrate(PROBLEMS, risks=[0.25]).choices["maj1"]
+    """Without a threshold, 27% of these answers are wrong on average."""
+    vote = calibrate(PROBLEMS, risks=[0.2]).choices["maj1"]
     (threshold,) = vote.thresholds
     new = [problem(i, share=(0.6, 0.7, 0.9)[i % 3]) for i in range(600, 3600)]
     given = [p for p in new if vote.confidence(p.labels.count(0) / 10) >= threshold.min_confidence]
     assert len(given) > 0.2 * len(new)
-    assert fmean(p.correct != 0 for p in given) <= 0.25 < fmean(p.correct != 0 for p in new)
+    assert fmean(p.correct != 0 for p in given) <= 0.2 < fmean(p.correct != 0 for p in new)
 
 
 def test_a_strategy_that_is_nearly_always_correct() -> None:

@@ -30,12 +30,12 @@ SUM = ProblemRow(
 
 
 def test_an_old_bubblewrap_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Ubuntu 22.04 has 0.6.1, which cannot limit the size of /tmp."""
+    """Ubuntu 20.04 has 0.4.0, which cannot clear the environment."""
     old = tmp_path / "bwrap"
-    old.write_text("#!/bin/sh\necho 'bwrap: Unknown option --size' >&2\nexit 1\n")
+    old.write_text("#!/bin/sh\necho 'bwrap: Unknown option --clearenv' >&2\nexit 1\n")
     old.chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(InputError, match=r"too old \(bwrap: Unknown option --size\). Install version 0\.7"):
+    with pytest.raises(InputError, match=r"too old \(bwrap: Unknown option --clearenv\). Install version 0\.5"):
         check_available.__wrapped__()
 
 
