@@ -6,12 +6,16 @@ Shapes: P problems, M scored samples over all problems, G distinct scores, B res
 from collections.abc import Sequence
 from dataclasses import dataclass
 from math import comb
+from statistics import NormalDist
 
 import numpy as np
 from numpy.typing import NDArray
 
 from quorum.errors import InputError
 from quorum.types import FloatArray
+
+TAIL = (1 - 0.95) / 2  # probability on each side of an interval
+ROUNDING = 1e-12  # two ways to compute the same value differ by less
 
 
 def pass_at_k(num_samples: int, num_correct: int, k: int) -> float:
@@ -41,12 +45,35 @@ def pass_at_k(num_samples: int, num_correct: int, k: int) -> float:
     return (total - comb(num_samples - num_correct, k)) / total
 
 
+def wilson_interval(num_correct: float, num_total: int) -> tuple[float, float]:
+    """Score interval of a proportion. Its width is positive even at 0 of n and n of n.
+
+    Args:
+        num_correct: 0 to num_total; a fraction if the outcomes are probabilities.
+
+    Source: Wilson 1927.
+    """
+    if num_total < 1 or not -ROUNDING <= num_correct / num_total <= 1 + ROUNDING:
+        raise InputError(f"`num_correct` must be between 0 and `num_total`; got {num_correct} of {num_total}")
+    num_correct = min(max(num_correct, 0.0), num_total)
+    z = NormalDist().inv_cdf(1 - TAIL)
+    share = num_correct / num_total
+    centre = share + z**2 / (2 * num_total)
+    reach = z * (share * (1 - share) / num_total + z**2 / (4 * num_total**2)) ** 0.5
+    scale = 1 + z**2 / num_total
+    # At the ends, the bounds are exactly 0 and 1, despite rounding errors.
+    low = 0.0 if num_correct == 0 else max(0.0, (centre - reach) / scale)
+    high = 1.0 if num_correct == num_total else min(1.0, (centre + reach) / scale)
+    return low, high
+
+
 BoolArray = NDArray[np.bool_]
 ProblemScores = Sequence[tuple[FloatArray, BoolArray]]  # per problem: scores, and whether each sample is correct
 
 NUM_BINS = 10  # equal-width bins of the reliability diagram and the ECE
 NUM_RESAMPLES = 1000
-BATCH_CELLS = 2_000_000  # resamples x samples in memory at once
+MIN_RESAMPLED = 5  # problems
+BATCH_CELLS = 500_000  # resamples x samples in memory at once
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,7 +169,7 @@ def quality_intervals(per_problem: ProblemScores, *, seed: int) -> dict[str, tup
 
     Whole problems are resampled, because samples of one problem are correlated: resampling single samples would make
     the intervals too narrow. Resamples in which a measure is undefined are ignored; measures that are never defined are
-    missing.
+    missing. Resampling understates the spread of very few problems, or of equal ones, so those get Wilson's interval.
     """
     num_problems = len(per_problem)
     within_P = np.array([np.nan if (a := auroc_of(*scored)) is None else a for scored in per_problem])
@@ -165,7 +192,10 @@ def quality_intervals(per_problem: ProblemScores, *, seed: int) -> dict[str, tup
         values_B = np.concatenate(parts)
         values_B = values_B[~np.isnan(values_B)]
         if len(values_B):
-            low, high = np.quantile(values_B, [0.025, 0.975])
+            low, high = np.quantile(values_B, [TAIL, 1 - TAIL])
+            number = int(np.count_nonzero(is_mixed_P if name == "auroc_within" else counts_P))
+            if number < MIN_RESAMPLED or high - low < ROUNDING:
+                low, high = wilson_interval(number * float(values_B.mean()), number)
             intervals[name] = (float(low), float(high))
     return intervals
 

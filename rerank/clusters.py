@@ -1,6 +1,7 @@
 """Clusters: the candidates of one problem, grouped by equivalent answer."""
 
 import math
+from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -109,7 +110,10 @@ def by_index(sample: int) -> int:
 def largest_clusters(clusters: Sequence[Cluster], k: int | None = None, order: Order = by_index) -> list[Cluster]:
     """The k largest clusters, or all of them, largest first. Ties: larger summed score, then `order`."""
 
-    def key(cluster: Cluster) -> tuple[int, float, int]:
-        return -len(cluster), -round(cluster.score_sum, SUM_DECIMALS), min(order(c.sample) for c in cluster.candidates)
+    ranks = [(-len(cluster), -round(cluster.score_sum, SUM_DECIMALS)) for cluster in clusters]
+    counts = Counter(ranks)
 
-    return sorted(clusters, key=key)[:k]
+    def key(i: int) -> tuple[int, float, int]:  # `order` takes a hash of each sample, so only ties ask it
+        return *ranks[i], min(order(c.sample) for c in clusters[i].candidates) if counts[ranks[i]] > 1 else 0
+
+    return [clusters[i] for i in sorted(range(len(clusters)), key=key)[:k]]

@@ -38,6 +38,7 @@ for line in open(sys.argv[1], encoding="utf-8"):
 print(sum(found.most_common(1)[0][0] == expected[name] for name, found in votes.items()))
 """
 COMMANDS = {
+    "rerank": "rerank {samples} --overwrite -o {folder}/voted.jsonl",
     "report": "report {samples}",
     "report -o": "report {samples} -o {folder}/report",
     "train reranker": "train reranker {samples} -o {folder}/reranker.json",

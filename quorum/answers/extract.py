@@ -23,7 +23,7 @@ __all__ = [
 
 _PROSE_WORD = re.compile(r"(?<![\\A-Za-z])[A-Za-z]{2,}")  # not a LaTeX command
 _SOLUTION_WORDS = 3  # at least
-_MARKS = ("####", "\\boxed", "\\fbox", "<answer>", "\nA: ")
+_MARKS = ("####", "\\boxed", "\\fbox", "<answer>", "[ANS]", "[ANSWER]", "\nA: ")
 _STATED = re.compile(r"(?:\b[Tt]he (?:final )?answer is\b|\bAnswer:)[^\n]{1,200}\s*\Z")
 _EXPLAINED = re.compile(
     r"(-?\$?\d[\d,]*(?:[./]\d+)?%?)\.? \((?:[Uu]sing|[Bb]ecause|[Ss]ince|[Bb]y|[Ff]rom)\b.*\)\.?", re.DOTALL
@@ -39,6 +39,7 @@ def extract_answer(text: str, *, problem: str | None = None, last_number: bool =
     2. The last box (`\boxed{}`), tag (`<answer>...</answer>`) or statement ("The answer is ...", `#### ...`, 答案是)
        wins: "\boxed{12}. Wait. Final answer: 13" is 13, "The answer is 4? No: \boxed{5}" is 5. Vague statements ("the
        answer is nice") and hypothetical ones ("if n were 3, the answer would be 7") count only if nothing else does.
+       A check or remark after a box does not count.
     3. Anything after the answer that starts a new turn or a new question is ignored.
     4. Without a box or statement, a reply that is only a choice ("C"), yes, no, true or false is the answer.
     5. Otherwise, the answer is the value in the concluding sentence. Set `last_number=False` to return None instead.

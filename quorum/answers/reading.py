@@ -13,7 +13,13 @@ from quorum.answers.finding.endings import Ending, end_of_solution, ending, is_b
 from quorum.answers.finding.forms import Form, all_parts, asked_form, form_of, in_form
 from quorum.answers.finding.marks import MAX_SOLUTION, find_answer, guess, last_firm
 from quorum.answers.finding.phrases import chosen_letter
-from quorum.answers.finding.thinking import solution_span, without_calls, without_prompt, without_role
+from quorum.answers.finding.thinking import (
+    after_instruction,
+    solution_span,
+    without_calls,
+    without_prompt,
+    without_role,
+)
 from quorum.answers.guard import guarded
 from quorum.answers.policy import Policy
 
@@ -84,6 +90,8 @@ def read_sample(
         as_written: keep the answer as the text has it, for a caller that applies `as_asked` later.
     """
     text, ends_with_output = without_calls(without_prompt(text))
+    if problem and (reply := after_instruction(text, problem.strip())) and _is_hidden(reply, text):
+        text = reply
     start, end = solution_span(text)
     sample = _Sample(
         solution=without_role(text[max(start, end - MAX_SOLUTION) : end]),
@@ -101,6 +109,11 @@ def read_sample(
     if reasoning and not text.strip():
         return sample.unfinished(reasoning)
     return sample.read(is_cut_off=is_cut_off, last_number=last_number)
+
+
+def _is_hidden(reply: str, text: str) -> bool:
+    """Whether a reply states an answer, but the echoed instruction before it would pass for the whole solution."""
+    return end_of_solution(text, 1) <= len(text) - len(reply) and find_answer(reply).statement is not None
 
 
 def settle(readings: Sequence[Reading]) -> list[Reading]:

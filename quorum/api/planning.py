@@ -165,6 +165,11 @@ def plan(
     graded = samples.graded
     fewest = min(len(problem.candidates) for problem in graded.problems)
     notes = samples.warnings + caveats(graded, fewest) + _cost_notes(graded, budget)
+    if not graded.has_scores:
+        notes.append(
+            samples.reading.score_advice()
+            or "The samples have no scores, so no plan uses a verifier. To try one, run `quorum score`."
+        )
     validation = None
     try:
         validation = (
@@ -230,8 +235,6 @@ def _cost_notes(graded: Graded, budget: float | None) -> list[str]:
         )
     elif tokens.is_estimated:
         notes.append("The rows have no token counts, so tokens are estimated: one for every four characters.")
-    if not graded.has_scores:
-        notes.append("The samples have no scores, so no plan uses a verifier. To try one, run `quorum score`.")
     return notes
 
 

@@ -23,6 +23,8 @@ MAX_BUCKETS = 512  # limits the open files; above 4 GiB of rows, buckets get lar
 ROW_BYTES = 200  # size of a row without its texts and extra fields
 UNPACKED = 6  # estimated bytes of rows per byte of gzip or Parquet
 RECORD = "spread.json"  # written when all rows are in the buckets
+LONG_TEXT = 2_000  # characters; JSON takes longer to write and read such a text than the grader to find its answer
+_NEXT, _NEWLINE = b"\xfe", b"\xff"  # bytes that UTF-8 never has
 Place = TypeVar("Place")
 Placed = tuple[Row, tuple[Path, int]]  # a row with its file and line
 
@@ -110,8 +112,9 @@ def spread_rows(
 
     def lines() -> Iterator[tuple[str, bytes]]:
         for row, (path, line) in rows:
-            if (text := json_of(row, (path, line), options=options, counts=counts)) is not None:
-                yield row.id, b"%d %d %s" % (numbers.setdefault(path, len(numbers)), line, text)
+            short, texts = _without_long_texts(row)
+            if (fields := json_of(short, (path, line), options=options, counts=counts)) is not None:
+                yield row.id, _NEXT.join([b"%d %d %s" % (numbers.setdefault(path, len(numbers)), line, fields), *texts])
 
     with contextlib.ExitStack() as stack:
         paths = (_bucket_path(folder, number) for number in range(max(fewest, num_buckets(sources))))
@@ -130,10 +133,30 @@ def spread_rows(
 
 def read_bucket(path: Path, sources: Sequence[Path]) -> Iterator[tuple[int, Placed]]:
     """Yield the rows of a bucket in their original order, each with its number among all rows, its file and line."""
-    with path.open("rb") as bucket:
+    with path.open("rb", 1 << 20) as bucket:
         for entry in bucket:
-            index, source, line, text = entry.split(b" ", 3)
-            yield int(index), (Row.model_validate_json(text), (sources[int(source)], int(line)))
+            head, _, texts = entry.removesuffix(b"\n").partition(_NEXT)
+            index, source, line, fields = head.split(b" ", 3)
+            row = _with_long_texts(Row.model_validate_json(fields), texts)
+            yield int(index), (row, (sources[int(source)], int(line)))
+
+
+def _without_long_texts(row: Row) -> tuple[Row, list[bytes]]:
+    """The row with its long solution and reasoning left empty, and each of those as `name text` on one line."""
+    texts = {}
+    for name, text in (("generation", row.generation), ("reasoning", (row.model_extra or {}).get("reasoning"))):
+        if isinstance(text, str) and len(text) > LONG_TEXT:
+            with contextlib.suppress(UnicodeEncodeError):  # `json_of` reports it
+                texts[name] = b"%s %s" % (name.encode(), text.encode().replace(b"\n", _NEWLINE))
+    return row.model_copy(update=dict.fromkeys(texts, "")) if texts else row, list(texts.values())
+
+
+def _with_long_texts(row: Row, texts: bytes) -> Row:
+    while texts:
+        named, _, texts = texts.partition(_NEXT)
+        name, _, text = named.partition(b" ")
+        row = row.model_copy(update={name.decode(): text.replace(_NEWLINE, b"\n").decode()})
+    return row
 
 
 def num_buckets(sources: Sequence[Path]) -> int:

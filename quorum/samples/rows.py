@@ -152,6 +152,9 @@ def is_no_answer(text: str | None) -> bool:
     return text is not None and len(text) < 30 and _NO_ANSWER.fullmatch(text) is not None
 
 
+_NO_COLUMNS: Mapping[str, float] = {}  # shared, since a report holds a candidate for every row
+
+
 class Row(BaseModel):
     """One sampled solution to one problem.
 
@@ -230,8 +233,8 @@ class Row(BaseModel):
 
     def number(self, name: str) -> float | None:
         """The finite number in any field, such as a second score; None if there is none. CSV cells are text."""
-        value = getattr(self, name) if name in Row.model_fields else (self.model_extra or {}).get(name)
-        if isinstance(value, bool) or not isinstance(value, int | float | str):
+        value = vars(self)[name] if name in vars(self) else (self.model_extra or {}).get(name)
+        if value is None or isinstance(value, bool) or not isinstance(value, int | float | str):
             return None
         try:
             return float(value) if math.isfinite(float(value)) else None
@@ -253,6 +256,11 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
     """
     extra = row.model_extra or {}
     reasoning, parents = extra.get("reasoning"), row.parents
+    columns = {
+        name: number
+        for name, value in extra.items()
+        if (not isinstance(value, str) or name in ROUND_NUMBERS) and (number := row.number(name)) is not None
+    }
     return Candidate(
         sample=row.sample,
         answer=answer if answer and answer.strip() else None,  # some tools write "" for no answer
@@ -267,11 +275,7 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
         is_greedy=row.temperature == 0,
         verdicts=_verdicts(extra.get("verdicts"), row.reward_model_score),
         reasoning=reasoning if generation and isinstance(reasoning, str) else "",
-        columns={
-            name: number
-            for name, value in extra.items()
-            if (not isinstance(value, str) or name in ROUND_NUMBERS) and (number := row.number(name)) is not None
-        },
+        columns=columns or _NO_COLUMNS,
         round=max(int(row.number("round") or 0), 0) if parents else 0,
         parents=parents,
     )

@@ -182,7 +182,7 @@ def check_outcome(options: RerankOptions, summary: RerankSummary) -> None:
             lack = "all scores are NaN" if summary.num_nan else "no sample with an answer has one"
             raise InputError(
                 f"strategy {selector.name} needs scores (`reward_model_score`), but {lack}. Run `quorum score` first, "
-                "or use --strategy maj1."
+                "name their column with --score, or use --strategy maj1."
             )
     if options.max_risk is not None and 2 * summary.num_calibrated < summary.num_problems - summary.num_abstained:
         remedy = "Use a reranker from `quorum train reranker`, or score them with an evaluator from `quorum calibrate`."

@@ -9,20 +9,20 @@ Shapes: P problems, C columns (metrics) or comparisons, B resamples or random fl
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from functools import lru_cache
-from statistics import NormalDist
 from typing import Literal
 
 import numpy as np
 import numpy.typing as npt
 
 from quorum.errors import InputError
+from quorum.metrics import ROUNDING as ROUNDING
+from quorum.metrics import TAIL as TAIL
+from quorum.metrics import wilson_interval as wilson_interval
 from quorum.types import FloatArray
 
-TAIL = (1 - 0.95) / 2  # probability on each side of an interval
 NUM_RESAMPLES = 2000
 MIN_SUCCESSES = 5.0  # and failures: the usual condition for trusting the spread of a sample
 BATCH_CELLS = 4_000_000  # resamples x problems in memory at once
-ROUNDING = 1e-12  # two ways to compute the same value differ by less
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,28 +82,6 @@ def bootstrap_interval(values: npt.ArrayLike, *, seed: int = 0) -> tuple[FloatAr
     lowest_C, highest_C = values_PC.min(axis=0), values_PC.max(axis=0)
     low_C, high_C = low_C.clip(lowest_C, highest_C), high_C.clip(lowest_C, highest_C)
     return (low_C[0], high_C[0]) if np.ndim(values) == 1 else (low_C, high_C)
-
-
-def wilson_interval(num_correct: float, num_total: int) -> tuple[float, float]:
-    """Score interval of a proportion. Its width is positive even at 0 of n and n of n.
-
-    Args:
-        num_correct: 0 to num_total; a fraction if the outcomes are probabilities.
-
-    Source: Wilson 1927.
-    """
-    if num_total < 1 or not -ROUNDING <= num_correct / num_total <= 1 + ROUNDING:
-        raise InputError(f"`num_correct` must be between 0 and `num_total`; got {num_correct} of {num_total}")
-    num_correct = min(max(num_correct, 0.0), num_total)
-    z = NormalDist().inv_cdf(1 - TAIL)
-    share = num_correct / num_total
-    centre = share + z**2 / (2 * num_total)
-    reach = z * (share * (1 - share) / num_total + z**2 / (4 * num_total**2)) ** 0.5
-    scale = 1 + z**2 / num_total
-    # At the ends, the bounds are exactly 0 and 1, despite rounding errors.
-    low = 0.0 if num_correct == 0 else max(0.0, (centre - reach) / scale)
-    high = 1.0 if num_correct == num_total else min(1.0, (centre + reach) / scale)
-    return low, high
 
 
 def exact_lower(totals_C: FloatArray, num_problems: int, *, alpha: float) -> FloatArray:

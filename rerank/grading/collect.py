@@ -3,6 +3,7 @@
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import lru_cache
 
 from quorum.answers import Grade, Reading, grade
 from quorum.errors import InputError
@@ -100,19 +101,21 @@ class RowsByProblem:
         self._problems: dict[str, ProblemRows] = {}
         self._texts = None if max_text_bytes == sys.maxsize else KeptTexts(max_text_bytes)
         self._excerpts = Excerpts(max_excerpt_chars)
+        self._shared: Callable[[Reading], Reading] = lru_cache(maxsize=8_192)(lambda reading: reading)  # saves memory
 
     @property
     def num_dropped_texts(self) -> int:
         return 0 if self._texts is None else self._texts.num_dropped
 
     def finish(self) -> list[ProblemRows]:
-        """The problems, with the texts and excerpts that were kept."""
-        for (problem_id, sample), text in ({} if self._texts is None else self._texts.texts()).items():
+        """Hand over the problems, with the texts and excerpts that were kept."""
+        for (problem_id, sample), text in () if self._texts is None else self._texts.take():
             candidates = self._problems[problem_id].candidates
             candidates[sample] = replace(candidates[sample], generation=text)
         for problem_id, excerpts in self._excerpts.by_problem.items():
             self._problems[problem_id].excerpts = excerpts
-        return list(self._problems.values())
+        problems, self._problems = list(self._problems.values()), {}
+        return problems
 
     def add(self, row: Row, reading: Reading) -> None:
         """Add a row with what it answers.
@@ -129,6 +132,7 @@ class RowsByProblem:
                 f"sample {row.sample} of problem {shown(row.id)} appears twice. Number the samples of a problem "
                 "0, 1, 2, ... across its files."
             )
+        reading = self._shared(reading)
         self._add_solution(problem, row, reading.answer)
         problem.readings[row.sample] = reading
         if row.symbolic_correct is not None:
@@ -145,7 +149,7 @@ class RowsByProblem:
             candidate = replace(candidate, reasoning=reasoning) if reasoning else candidate
         else:
             candidate = as_candidate(row, answer, "")
-            self._texts.add(row.key, row.generation or reasoning)
+            self._texts.add((problem.id, row.sample), row.generation or reasoning)
         problem.candidates[row.sample] = candidate
         problem.num_chars[row.sample] = len(reasoning) + len(row.generation)
         self._excerpts.add(row.id, row.sample, row.generation, reasoning)

@@ -287,18 +287,20 @@ def grade_rows(
         answers = ((problem.text, problem.answers, problem.expected) for problem in problems)
         groupings = list(pool.map(partial(group_answers, policy=policy), answers, alone_s=ALONE_S))
     verdicts, judged = judge_answers(problems, groupings, judge=judge, policy=policy)
-    results = [
-        _grade(*found, has_excerpts=excerpt_chars > 0) for found in zip(problems, groupings, verdicts, strict=True)
-    ]
+    num_claims = sum(len(problem.given_grades) for problem in problems if problem.expected is not None)
+    results = []
+    problems.reverse()
+    for grouping, judged_clusters in zip(groupings, verdicts, strict=True):
+        problem = problems.pop()  # frees its rows
+        graded, greedy, num_disagreements = _grade(problem, grouping, judged_clusters, has_excerpts=excerpt_chars > 0)
+        results.append((_with_other_convention(graded, problem, policy), greedy, num_disagreements))
     return Graded(
-        problems=tuple(
-            _with_other_convention(graded, rows, policy) for (graded, _, _), rows in zip(results, problems, strict=True)
-        ),
+        problems=tuple(graded for graded, _, _ in results),
         greedy=tuple(greedy for _, greedy, _ in results),
         num_rows=collected.num_rows,
         num_greedy_kept=num_greedy_kept,
-        num_unlabelled=num_problems - len(problems),
-        num_claims=sum(len(problem.given_grades) for problem in problems if problem.expected is not None),
+        num_unlabelled=num_problems - len(results),
+        num_claims=num_claims,
         num_disagreements=sum(num_disagreements for _, _, num_disagreements in results),
         num_dropped_texts=collected.num_dropped_texts,
         judged=judged,

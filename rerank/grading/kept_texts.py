@@ -2,6 +2,7 @@
 
 import math
 import sys
+from collections.abc import Iterator
 from typing import NamedTuple
 
 MIN_CHARS = 600  # of a shortened solution; if these do not fit, later solutions are dropped
@@ -73,5 +74,8 @@ class KeptTexts:
             self._texts[key] = ends
             self._num_bytes += num_bytes
 
-    def texts(self) -> dict[tuple[str, int], str]:
-        return {key: ends.text() for key, ends in self._texts.items()}
+    def take(self) -> Iterator[tuple[tuple[str, int], str]]:
+        """Remove the texts one by one, so that they are never in memory twice."""
+        while self._texts:
+            key, ends = self._texts.popitem()
+            yield key, ends.text()

@@ -57,6 +57,8 @@ def _add_samples(problem: ProblemRows, copy: ProblemRows) -> None:
             getattr(problem, name).update({start + sample: value for sample, value in values.items()})
         elif isinstance(values, set):
             getattr(problem, name).update(start + sample for sample in values)
+        if isinstance(values, dict | set):
+            getattr(copy, name).clear()
 
 
 def _periodic_note(problems: Sequence[ProblemRows]) -> list[str]:

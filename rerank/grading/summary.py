@@ -1,5 +1,6 @@
 """What was read from the files and what was used: the first lines of every report, comparison and plan."""
 
+import re
 import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
@@ -16,6 +17,8 @@ MAX_ENDINGS = 5_000  # rows from which the examples are chosen
 ENDING, MAX_ANSWER = 70, 30  # characters
 MIN_RARER_GRADE = 3  # samples; with fewer, grades agree by luck
 MAX_UNREAD = 8  # columns that are listed
+MIN_ACCURACY = 0.02  # below it, a misread file is as likely as a weak model
+_SCORE_NAME = re.compile(r"score|reward|verifier|confidence|(?<![a-z])[po]?rm(?![a-z])", re.IGNORECASE)
 ROLES = {
     "generation": "solutions",
     "predicted_answer": "answers",
@@ -57,12 +60,12 @@ class InputSummary:
             file's own grades agree with Quorum's; otherwise "guessed".
         tools: the importers of the files that are not plain tables.
         columns: field -> column, of the first plain table. `num_layouts` tells if others differ.
-        unread_columns: its other columns.
+        unread_columns: its other columns, or else the first row's other fields with numbers.
         num_grades, num_equal_grades: samples that the file grades, and those that Quorum grades alike.
         num_records, num_samples: in the files. A record is a line or row, and may hold several samples.
         records_left_out, samples_left_out: reason -> number.
         num_cut_files: files whose end could not be read.
-        examples: for a guess, a sample that is graded right and one that is graded wrong.
+        examples: for a guess, or if hardly any sample is right: one that is graded right, and one graded wrong.
         doubts: the warnings that concern the reading. The page shows them next to the main numbers.
     """
 
@@ -93,6 +96,12 @@ class InputSummary:
         """The same in up to three lines, for one side of a comparison."""
         first = " ".join([self._source(), self._usage(), *self._options()])
         return [f"{side}: {line}" for line in (first, *map(str, self.examples))]
+
+    def score_advice(self) -> str | None:
+        """For samples without scores: how to rank by an unread column whose name suggests that it has some."""
+        name = next(filter(_SCORE_NAME.search, self.unread_columns), None)
+        option = code(f"--score {shlex.quote(name or '')}", 200)
+        return name and f"No column was read as scores. If {code(name)} has a verifier's, add {option}."
 
     def _source(self) -> str:
         parts = ["Quorum's own rows" if tool == "canonical" else f"the output of {tool}" for tool in self.tools]
@@ -128,13 +137,17 @@ class InputSummary:
 
 
 class Endings:
-    """Keeps the ends of the first solutions while rows are read."""
+    """Keeps the ends of the first solutions while rows are read, and the names of the first row's other numbers."""
 
     def __init__(self) -> None:
         self.by_key: dict[tuple[str, int], str] = {}
+        self.numeric_fields: list[str] = []
 
     def watch(self, rows: Iterable[Row]) -> Iterator[Row]:
         for row in rows:
+            if not self.by_key:
+                extra = row.model_extra or {}
+                self.numeric_fields = [name for name, value in extra.items() if type(value) in (int, float, list)]
             if len(self.by_key) < MAX_ENDINGS:
                 text = " ".join(row.generation[-10 * ENDING :].split())
                 self.by_key[row.key] = text if len(text) <= ENDING else "…" + text[1 - ENDING :]
@@ -159,7 +172,7 @@ def summarise_input(graded: Graded, counts: ReadCounts, options: ReadOptions, en
         status=status,
         tools=tuple(dict.fromkeys(name for name in counts.importers.values() if name not in ("table", "lists"))),
         columns=shown,
-        unread_columns=tuple(counts.unread_columns),
+        unread_columns=tuple(counts.unread_columns or endings.numeric_fields),
         num_layouts=len(layouts),
         num_grades=graded.num_claims,
         num_equal_grades=graded.num_claims - graded.num_disagreements,
@@ -168,9 +181,13 @@ def summarise_input(graded: Graded, counts: ReadCounts, options: ReadOptions, en
         records_left_out=_nonzero(records),
         samples_left_out=_nonzero(samples),
         num_cut_files=len(counts.cut_files),
-        examples=_examples(graded, endings) if status == "guessed" else (),
+        examples=_examples(graded, endings) if status == "guessed" or _is_hardly_right(graded) else (),
         doubts=tuple(note for note in counts.notes if not note.endswith(CONFIRMED)),
     )
+
+
+def _is_hardly_right(graded: Graded) -> bool:
+    return sum(sum(problem.is_right) for problem in graded.problems) < MIN_ACCURACY * graded.num_samples
 
 
 def _is_known(columns: Mapping[str, str], given: Mapping[str, str]) -> bool:

@@ -234,9 +234,11 @@ def _joint_vote(report: Report) -> list[str]:
 
 def _scores(report: Report) -> list[str]:
     if not report.has_scores:
+        advice = report.reading.score_advice() if report.reading else None
         return [
-            "The samples have no scores, so reranking by scores is not measured. Score them with a verifier (`quorum "
-            "score`), or add `reward_model_score`, the probability that a sample is correct, to the rows."
+            advice
+            or "The samples have no scores, so reranking by scores is not measured. Score them with a verifier "
+            "(`quorum score`), or name their column with `--score`."
         ]
     quality = report.score_quality
     if quality is None or quality.auroc is None:

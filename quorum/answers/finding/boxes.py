@@ -11,6 +11,7 @@ from typing import NamedTuple
 _OPENING = re.compile(
     r"(?:(?P<slashes>\\{1,8})(?:boxed|fbox|framebox)(?![A-Za-z])|\x08oxed|\x0cbox|boxed(?=\{))[ \t]{0,8}\n?[ \t]{0,8}"
 )
+_OPENING_REACH = 16  # characters before "ox", which is much faster to search for
 _MACRO = re.compile(r"\\(?:boxed|fbox|framebox)(?![A-Za-z])")
 _BARE = re.compile(r"(?:\\[A-Za-z]{1,20}|\{[^{}$\n]{0,200}\}|[^\s$\\{}]){1,100}")
 _BARE_VALUE = re.compile(r"[^\\]*\d|\\[A-Za-z]|[A-Za-z]\Z")
@@ -19,7 +20,8 @@ _SUFFIX = re.compile(r"\s{0,2}\$?\s{0,2}(?:(?P<base>_\{?\d{1,2}\}?)|(?P<percent>
 _EARLY_END = re.compile(r"\$|\\\)|\\\]|\n")
 _PLACEHOLDER = re.compile(
     r"(?:[\s.,:;?_~{}$]|\\[.,;:! ]|\\[cl]?dots\b|\\q?quad\b|\\(?:h|v)?phantom\b|…|□|⋯"
-    r"|\\text\{|\\(?:text|math)(?:rm|bf|it)\{|(?:your |the |insert |final )*answer(?: here)?|\*){0,40}",
+    r"|\\text\{|\\(?:text|math)(?:rm|bf|it)\{|\*"
+    r"|[<\[]?(?:your |the |insert |final[ _])*(?:answer|result|number)(?: here)?[>\]]?){0,40}",
     re.IGNORECASE,
 )
 _JOINT = re.compile(
@@ -51,7 +53,7 @@ def find_boxes(text: str) -> list[Box]:
     """
     if "box" not in text and "\x08oxed" not in text:
         return []
-    openings = list(_OPENING.finditer(text))
+    openings = list(_OPENING.finditer(text, max(0, text.find("ox") - _OPENING_REACH)))
     if not openings:
         return []
     closing = _matching_braces(text, {m.end() for m in openings if text.startswith("{", m.end())})
@@ -190,7 +192,7 @@ def find_tags(text: str, boxes: Sequence[Box]) -> list[Box]:
     end of the last line counts, because many samplers stop at `</answer>` and leave it out.
     """
     fields = list(_FIELD.finditer(text)) if 'nswer"' in text else []
-    actions = list(_ACTION.finditer(text)) if any(hint in text for hint in _ACTION_HINTS) else []
+    actions = list(_ACTION.finditer(text)) if any(map(text.__contains__, _ACTION_HINTS)) else []
     if not fields and not actions and "<" not in text and "[" not in text:
         return []
     tags = list(_TAG.finditer(text))

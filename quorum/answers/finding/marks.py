@@ -1,13 +1,14 @@
 """Find the answer in the text of a solution: the last one that it marks, or else a guess from its conclusion."""
 
 import re
+from functools import lru_cache
 from typing import NamedTuple
 
 from quorum.answers.finding.boxes import Box, find_boxes, find_tags
 from quorum.answers.finding.conclusion import last_value, repeated_result
 from quorum.answers.finding.endings import end_of_solution
 from quorum.answers.finding.phrases import first_form, value_in_sentence
-from quorum.answers.finding.statements import Statement, find_statements
+from quorum.answers.finding.statements import Statement, find_markers, find_statements
 from quorum.answers.parsing.cleaning import split_choice, tidy
 from quorum.answers.parsing.notations import in_english_style, with_english_joiners
 from quorum.answers.parsing.numbers import LONGEST_ANSWER
@@ -42,6 +43,17 @@ _CONFIDENCE = re.compile(
 )
 _CONFIDENT = re.compile(r"[\\)$% ]{1,6}(?:confident|(?:sure|certain)(?=[.!]| (?:of|about|that|in) ))\b")
 _PERCENTAGE = re.compile(r"(?:100|\d\d?(?:\.\d+)?)\s?(?:\\?%|/\s?10{1,2})?")
+_REMARK = re.compile(
+    r"\b(?:check|verif|confirm|note\b|remark|indeed|in fact|alternat|another (?:way|method)|(?:can|could|may) also"
+    r"|also (?:can|could)|by the way|for comparison)|[.$]\s+\([A-Za-z]{2,}\b(?![^()]*\))",
+    re.IGNORECASE,
+)
+_CORRECTION = re.compile(
+    r"\b(?:wait|oops|sorry|however|mistake|error|wrong|incorrect|fail|forgot|missed|instead|should (?:be|have)|final"
+    r"|correct(?:ion|ed| answer))|(?:\bnot|n't) (?:match|work|hold|right|correct|equal|satisf|\$?\d)"
+    r"|[.?!:\n]\s*(?:actually|but|no)\b|\n\W*answer\b|####",
+    re.IGNORECASE,
+)
 # A whole reply that is a choice (`C`, `(C)`, `C. Paris`) or a verdict
 _SHORT_REPLY = re.compile(
     r"[*_$]{0,3}(?:\(?[A-K]\)?|(?:\([A-K]\)|[A-K][.)])(?:\s(?:[^\W\d]|['-]){1,30}){1,5}|(?i:yes|no|true|false))[.:*_$]{0,4}"
@@ -69,7 +81,8 @@ def find_answer(text: str) -> Stated:
         for size in _TAILS:
             found = _read(text[-size:])
             statement = found.statement
-            if statement and statement.certain and statement.start >= _CONTEXT and not _may_be_confidence(found):
+            is_clear = statement and statement.certain and statement.start >= _CONTEXT and not _may_be_confidence(found)
+            if is_clear and ("boxed" in found.solution or "boxed" not in text[-_TAILS[-1] :]):  # see `_is_remark`
                 return found
     return _read(text)
 
@@ -82,8 +95,8 @@ def last_firm(text: str, *, reach: int = MAX_SOLUTION) -> Statement | None:
         if place < 0:
             break
         start = max(0, place - _CONTEXT - 100)
-        firm = [s for s in _statements(_plain(text[start : place + LONGEST_ANSWER])) if s.firm]
-        if firm:
+        plain = _plain(text[start : place + LONGEST_ANSWER])
+        if firm := [s for s in _with_statements(plain, _boxed(plain)) if s.firm]:
             return max(firm)
         end = max(0, place - 100)
     return None
@@ -103,15 +116,27 @@ def guess(solution: str, *, last_number: bool) -> str | None:
 
 def _read(text: str) -> Stated:
     plain = _plain(text)
-    found = _statements(plain)
-    if any(word in plain for word in _SURE_WORDS):
+    boxed, has_confidence = _boxed(plain), any(map(plain.__contains__, _SURE_WORDS))
+    if boxed and not has_confidence and _is_last_word(plain, boxed[-1]):
+        return _stated(boxed[-1], plain, len(plain))
+    found = _with_statements(plain, boxed)
+    if has_confidence:
         plain, found = _without_confidences(plain, found)
     certain = [statement for statement in found if statement.certain]
     stop = end_of_solution(plain, min((s.end for s in certain), default=len(plain)))
     kept = [s for s in certain if s.start < stop] or [s for s in found if s.start < stop]
-    last = _result_line(plain, kept) or max(kept, default=None)
+    return _stated(_result_line(plain, kept) or max(kept, default=None), plain, stop)
+
+
+def _is_last_word(text: str, box: Statement) -> bool:
+    """Whether no statement follows a box, and no new turn precedes it. Earlier statements then need not be read."""
+    is_followed = text[box.end :].strip(" \n.$*\\])") and find_markers(text[box.end - 1 :])
+    return not is_followed and end_of_solution(text, 1) == len(text)
+
+
+def _stated(last: Statement | None, text: str, stop: int) -> Stated:
     is_closing = last is not None and last.firm and stop - last.end <= len(last.answer) + _CLOSING
-    return Stated(last, plain[:stop], is_closing or stop < len(plain))
+    return Stated(last, text[:stop], is_closing or stop < len(text))
 
 
 def _result_line(text: str, found: list[Statement]) -> Statement | None:
@@ -150,18 +175,33 @@ def _without_confidences(text: str, found: list[Statement]) -> tuple[str, list[S
 def _plain(text: str) -> str:
     """The text with decimal points and English "and", and without annotations, horizontal rules and HTML."""
     text = with_english_joiners(in_english_style(_ANNOTATION.sub("", text) if "<<" in text else text))
-    text = _RULE.sub("", text) if any(line in text for line in _RULES) else text
+    text = _RULE.sub("", text) if any(map(text.__contains__, _RULES)) else text
     return _FORMATTING.sub("", text) if "</" in text else text
 
 
-def _statements(text: str) -> list[Statement]:
+def _boxed(text: str) -> list[Statement]:
     boxes = find_boxes(text)
     marked = [(box, _boxed_answer(box.contents)) for box in boxes]
     marked += [(tag, _tagged_answer(text, tag)) for tag in find_tags(text, boxes)]
-    boxed = sorted(Statement(box.start, box.end, answer) for box, answer in marked if answer is not None)
-    return boxed + find_statements(text, boxed)
+    return sorted([Statement(box.start, box.end, answer) for box, answer in marked if answer is not None])
 
 
+def _with_statements(text: str, boxed: list[Statement]) -> list[Statement]:
+    return boxed + [s for s in find_statements(text, boxed) if not (boxed and _is_remark(text, boxed[-1], s))]
+
+
+def _is_remark(text: str, box: Statement, statement: Statement) -> bool:
+    """Whether a statement only checks a box or comments on it: "\\boxed{14}. Indeed, the roots are 2 and 7."
+
+    A correction is no remark, nor is a result that follows from a boxed step: "\\boxed{3k}. So the answer is 15."
+    """
+    if not 0 <= statement.start - box.end <= _TAILS[-1]:
+        return False
+    between = text[box.end : statement.end]
+    return (not statement.firm or _REMARK.search(between) is not None) and not _CORRECTION.search(between)
+
+
+@lru_cache(maxsize=256)  # the samples of a problem share their answers
 def _boxed_answer(contents: tuple[str, ...]) -> str | None:
     tidied = [tidy(content) for content in contents]
     return tidy(first_form(", ".join(content for content in tidied if content is not None)))

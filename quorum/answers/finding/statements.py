@@ -5,6 +5,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from quorum.answers.finding.boxes import is_placeholder
 from quorum.answers.finding.conclusion import calculates, last_value, repeated_result
 from quorum.answers.finding.endings import end_of_solution, is_broken
 from quorum.answers.finding.phrases import announcements, chosen_letter, first_form, limit_at
@@ -207,6 +208,7 @@ def find_statements(text: str, boxed: Sequence[Statement]) -> list[Statement]:
         if (
             found
             and answer is not None
+            and not (answer.startswith("\\boxed") and is_placeholder(answer.removeprefix("\\boxed")))
             and not (_is_step(text, marker, ceiling) or _opens_solution(text, marker, answer))
         ):
             firm = found.certain and _commits(text, marker, floor)

@@ -38,6 +38,13 @@ _PROMPT = re.compile(
     r"|(?:(?<=sentence｜>)[^<]{0,2000}+)?<｜User｜>)"
 )
 _PROMPT_END = re.compile(rf"(?:{REPLY_HEADER.pattern})(?:\s*<\|im_start\|>think\b)?|\n(?:assistant|model)\n")
+_INSTRUCTION = re.compile(
+    r"\b(?:e\.g\.|for example|like (?:this|so)|format|(?:end|finish|close|conclude)(?: \w+){0,2} with"
+    r"|your (?:final )?(?:answer|response))",
+    re.IGNORECASE,
+)
+_MAX_INSTRUCTION = 2_000  # characters
+_MIN_PROBLEM = 20  # characters; a shorter one may occur in its solution by chance
 _CODE = re.compile(r"^```python\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
 _CALL = re.compile(_CODE.pattern + r"\n```output\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
 _TAIL = 4_000  # characters; most solutions after reasoning are shorter
@@ -67,12 +74,18 @@ def without_prompt(text: str) -> str:
     return text[reply.end() :] if reply else text
 
 
+def after_instruction(text: str, problem: str) -> str | None:
+    """What follows the problem, if the text repeats it after an instruction such as "End with: The answer is X"."""
+    place = text.find(problem, 0, _MAX_INSTRUCTION + len(problem)) if len(problem) >= _MIN_PROBLEM else -1
+    return text[place + len(problem) :] if place > 0 and _INSTRUCTION.search(text, 0, place) else None
+
+
 def without_calls(text: str) -> tuple[str, bool]:
     """Remove blocks of Python with their outputs, and say whether the text ends with one.
 
     Such a text also loses its other blocks of Python, because models quote their code after they have answered.
     """
-    if "```output" not in text:
+    if "`" not in text or "```output" not in text:  # one character is found many times faster
         return text, False
     parts = _CALL.split(text)
     return (_CODE.sub("", "".join(parts)), not parts[-1].strip()) if len(parts) > 1 else (text, False)

@@ -15,7 +15,10 @@ _BASE = (
     rf"|base[\s~}}-]{{0,3}}(?:\\?\$|\\\()?\s?\{{?(?P<base>\d{{1,2}}(?!\d)|(?:{'|'.join(_WORDS)})\b))"
 )
 # "in base 5", "as a binary number", "the octal form", but not "the base 12 cm" or "the binary operation"
-_NUMERAL = r"[\s$}\\)-]{1,4}(?:representation|number system|form|equivalent|notation|expansion|system|numeral|value)"
+_NUMERAL = (
+    r"[\s$}\\)-]{1,4}(?:representation|number system|form|equivalent|notation|expansion|system|numeral|value"
+    r"|sum|product|difference|quotient)"
+)
 _ASKED = re.compile(
     rf"\b(?:as\san?\s(?=\S{{1,12}}(?:\s\S{{1,10}})?\s(?:number|integer|numeral|string|fraction))"
     r"|(?:in|to|into|using)\s"
@@ -149,6 +152,7 @@ _POINT_SCRIPTS = re.compile("[\u0590-\u05ff\u0900-\u0fff\u1100-\u11ff\u3040-\u30
 _ACCENTED = re.compile("[\u00c0-\u00d6\u00d8-\u00f6\u00f8-\u024f\u1ea0-\u1ef9]")
 
 _SEPARATED = re.compile(r"\d[.,\u00a0\u202f ]\d")
+_COMMA = re.compile(r",(?<=\d,)\d\d?(?!\d)")  # in every match of _SURE, and much faster to search for
 _NUMBER = re.compile(r"(?<![\w.,])\d+(?:[.,]\d+|[\u00a0\u202f ]\d{3}(?!\d))*(?![\w]|[.,]\d)")
 _DECIMAL_COMMA = re.compile(r"\d,(?:\d{1,2}|\d{4,})(?![\d,])")
 _DECIMAL_POINT = re.compile(r"\d\.(?:\d{1,2}|\d{4,})(?![\d.,])|(?<!\d)0\.\d")
@@ -168,10 +172,9 @@ def in_english_style(text: str) -> str:
     `12,5` in an English text stays a list, and so do pairs such as `(2,5)`. `1,250` is a number of thousands, because
     models also write it so in other languages.
     """
-    if not _SEPARATED.search(text):
-        return text
-    text = _SURE.sub(lambda number: _in_english_digits(number[0]), text)
-    if " the " in text:
+    if _COMMA.search(text):
+        text = _SURE.sub(lambda number: _in_english_digits(number[0]), text)
+    if " the " in text or not _SEPARATED.search(text):
         return text
     text = _MANY_THOUSANDS.sub(lambda number: number[0].replace(".", ""), text)
     return _replaced(text) if writes_commas(text) else text

@@ -41,13 +41,14 @@ def test_confidence_is_the_probability_of_being_correct() -> None:
 
 
 def test_a_stated_risk_is_kept_on_new_problems() -> None:
-    """Without a threshold, 27% of these answers are wrong on average."""
-    vote = calibrate(PROBLEMS, risks=[0.2]).choices["maj1"]
+    """The true error rate at each share is known, so the risk on new problems needs no sample of them."""
+    vote = calibrate(PROBLEMS, risks=[0.25]).choices["maj1"]
     (threshold,) = vote.thresholds
-    new = [problem(i, share=(0.6, 0.7, 0.9)[i % 3]) for i in range(600, 3600)]
-    given = [p for p in new if vote.confidence(p.labels.count(0) / 10) >= threshold.min_confidence]
-    assert len(given) > 0.2 * len(new)
-    assert fmean(p.correct != 0 for p in given) <= 0.2 < fmean(p.correct != 0 for p in new)
+    assert 0.2 < threshold.coverage < 1.0
+    assert threshold.bound <= 0.25
+    errors = {share: 1 - share for share in (0.6, 0.7, 0.9)}
+    given = [error for share, error in errors.items() if vote.confidence(share) >= threshold.min_confidence]
+    assert fmean(given) <= 0.25 < fmean(errors.values())
 
 
 def test_a_strategy_that_is_nearly_always_correct() -> None:

@@ -47,7 +47,7 @@ def test_a_page_keeps_the_beginning_and_end_of_every_solution() -> None:
         kept = KeptTexts(200_000)
         for key in keys:
             kept.add(key, texts[key])
-        found.append(kept.texts())
+        found.append(dict(kept.take()))
     assert found[0] == found[1]
     assert found[0]["p", 1] == texts["p", 1]
     for (_, i), text in found[0].items():

@@ -1,0 +1,33 @@
+"""What a report says about samples that are all wrong, scores under another name, and too few problems."""
+
+import pytest
+
+import quorum
+
+
+def rows(answers, **columns):
+    return [
+        {"id": str(i), "sample": j, "problem": f"Problem {i}?", "expected_answer": "1", "generation": f"#### {answer}"}
+        | {name: values[j] for name, values in columns.items()}
+        for i, own in enumerate(answers)
+        for j, answer in enumerate(own)
+    ]
+
+
+def test_a_known_format_shows_an_example_if_hardly_any_sample_is_right():
+    assert "Graded wrong: `#### 2`, answer `2`, reference `1`." in quorum.report(rows(["22"] * 5)).reading.lines()
+    assert quorum.report(rows(["12"] * 5)).reading.examples == ()
+
+
+@pytest.mark.parametrize("columns", [{"vscores": [[0.5, 0.9], [0.5, 0.1]]}, {"my_rm": [0.9, 0.1]}])
+def test_a_column_of_scores_is_named_with_an_option_that_works(columns):
+    (name,), data = columns, rows(["12"] * 5, **columns)
+    assert f"`--score {name}`" in str(quorum.report(data))
+    assert quorum.report(data, score=name).has_scores
+
+
+@pytest.mark.parametrize("num_mixed", [1, 2, 8])
+def test_few_or_equal_problems_have_a_wide_interval(num_mixed):
+    data = rows(["212"] * num_mixed + ["111"] * 9, reward_model_score=[0.3, 0.5, 0.7])
+    low, high = quorum.report(data).score_quality.intervals["auroc_within"]
+    assert low < 0.3 < 0.7 < high
