@@ -20,6 +20,7 @@ from starlette.types import Scope
 from quorum.solving.options import OPTIONS
 
 INTERNAL_ERROR = "Internal server error. The server's log has the details under this request ID."
+SERVER_OPTION = "This route does not take `{}`. Set it in the server's settings."
 OPENAI_PATHS = ("/v1/chat/", "/v1/responses", "/v1/models/", "/v1/completions", "/v1/embeddings")  # how they start
 MAX_ERRORS = 8
 MAX_POINTER = 8  # parts
@@ -108,10 +109,7 @@ def _field_error(error: Any, models: Mapping[str, Any]) -> dict[str, str]:
         return {"pointer": _pointer(location), "detail": error["msg"].removeprefix("Value error, ")[:200]}
     name, location = str(location[-1]), location[:-1]  # the name comes from the request, so it is not repeated
     if name in OPTIONS and not location:
-        return {
-            "pointer": "",
-            "detail": f"This route does not take `{name}`. Set it in the server's settings.",
-        }
+        return {"pointer": "", "detail": SERVER_OPTION.format(name)}
     known = list(model.model_fields) if model and not location else []
     near = difflib.get_close_matches(name, known, n=1) if len(name) <= 40 else []
     return {"pointer": _pointer(location), "detail": "Unknown field." + (f" Did you mean `{near[0]}`?" if near else "")}

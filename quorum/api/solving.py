@@ -34,7 +34,7 @@ class Solver(SolverOptions):
         generator: `local`, a small open model that is downloaded once; `embedded`, a demonstration model; a model
             folder; a model on the Hugging Face hub; `URL#MODEL`, any OpenAI-compatible server; or an engine object.
         evaluator: the same, `verdicts:MODEL` or `compare:MODEL` to ask any generator, a reranker or its file, or
-            `none` for the majority vote. `local` and `embedded` are their own default, others have `none`.
+            `none` for the majority vote. By default, only `local` and `embedded` score their samples.
         policy, last_number: how answers are read and compared; see `quorum.answers.Policy` and `quorum.extract`.
 
     The other keyword arguments are the options of `quorum solve`, such as `n`, `temperature`, `strategy` and `stop`.

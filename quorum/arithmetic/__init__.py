@@ -1,4 +1,4 @@
 """Check the calculations in a solution with exact arithmetic. Start with `claims.py`.
 
-Stored rerankers have weights for what `calculations.py` and `equations.py` find, so those two must not find otherwise.
+Stored rerankers depend on the results of `calculations.py` and `equations.py`, so keep those results unchanged.
 """

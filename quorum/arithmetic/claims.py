@@ -34,7 +34,7 @@ def claims(text: str) -> list[tuple[int, int, bool]]:
 
 
 def false_calculations(text: str) -> list[str]:
-    """Those that are false, each on one line."""
+    """The false calculations in a text, each written on one line."""
     return [" ".join(text[start:end].split()) for start, end, is_right in claims(text) if not is_right]
 
 

@@ -60,6 +60,8 @@ def run(args: argparse.Namespace) -> int:
     model_folder(generator, "generator")  # fail before the server starts
     options = resolved_options(generator, evaluator, SolverOptions.from_dict(settings.solver_options()))
     models = NamedModels(generator, evaluator, options)
+    if models.named_evaluator is not None:
+        model_folder(models.named_evaluator, "evaluator")
     settings = _with_local(settings.model_copy(update={"default_n": options.n, "default_stop": options.stop}))
     settings = settings.model_copy(update={"port": _port(settings)})
     history = SolveHistory.open(settings.history) if settings.history.enabled else None
@@ -76,7 +78,9 @@ def _with_local(settings: "ServeSettings") -> "ServeSettings":
     from quorum.models.llama_engine import prepare
 
     prepare()
-    return settings.model_copy(update={"timeout_s": settings.timeout_s or LOCAL_TIMEOUT_S})
+    return settings.model_copy(
+        update={} if "timeout_s" in settings.model_fields_set else {"timeout_s": LOCAL_TIMEOUT_S}
+    )
 
 
 def _port(settings: "ServeSettings") -> int:

@@ -120,15 +120,12 @@ def _settings(solver: "Solver", args: argparse.Namespace) -> dict[str, Any]:
     settings["generator_files"] = model_digest(settings["generator"], "generator")
     if settings["evaluator"] not in (None, NONE):
         settings["evaluator_files"] = model_digest(settings["evaluator"], "evaluator")
-    with_keys = dict(
-        zip(("generator", "evaluator"), with_own_keys(settings["generator"], settings["evaluator"]), strict=True)
-    )
-    before = unfinished_settings(args.output)
-    for kind in ("generator", "evaluator"):
-        if name := settings[kind]:
-            # A server may move, so its model's name counts. Runs up to version 0.3 recorded the URL.
-            is_server = "://" in name and before.get(kind) != recorded_name(name)
-            settings[kind] = engine_name(with_keys[kind], kind) if is_server else recorded_name(name)
+    before, with_keys = unfinished_settings(args.output), with_own_keys(settings["generator"], settings["evaluator"])
+    for kind, keyed in zip(("generator", "evaluator"), with_keys, strict=True):
+        if keyed:
+            # A server may move, so its model's name counts. Runs of version 0.3 and before recorded the URL.
+            name = recorded_name(settings[kind])
+            settings[kind] = engine_name(keyed, kind) if "://" in keyed and before.get(kind) != name else name
     return settings
 
 

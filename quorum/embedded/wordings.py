@@ -58,7 +58,7 @@ def _tells(
 
 
 def _matches(family: Family, parts: Sequence[str], text: str, bound: Fields) -> Iterator[tuple[str, Fields]]:
-    """The rest of a text and the fields, for each way in which it starts with these words and fields in turn."""
+    """Match the start of a text. `parts` alternates fixed words and field names. Yields the rest, and the fields."""
     if not text.startswith(parts[0]):
         return
     text = text[len(parts[0]) :]

@@ -58,7 +58,7 @@ class LoadedModels:
 def load_models(
     generator: str | Sampler, evaluator: str | Evaluator | None, options: SolverOptions, *, command: str
 ) -> LoadedModels:
-    """Load those that are names. `command` is the one to suggest in notes."""
+    """Load the models that are given by name. Notes suggest `command`, such as "solve"."""
     named = named_evaluator(generator, evaluator, options.method)
     asked, notes = generation(generator, generator_options(vars(options))), list[str]()
     if isinstance(generator, str):

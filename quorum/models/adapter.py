@@ -1,4 +1,4 @@
-"""The base of everything that stands in for an evaluator, so that none of them loses a capability."""
+"""The base class of wrappers around an evaluator. It forwards every optional method, so that no wrapper drops one."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence

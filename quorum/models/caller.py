@@ -13,8 +13,8 @@ class Caller(Slots):
     """Callers share a server's connections equally. `cancel` ends all requests of one, with a `CancelledError`.
 
     Attributes:
-        limit: the end of the sentence "they did not arrive", if the caller was cancelled because its time is up.
-        last_status: with which a server has last turned down one of its requests for the moment.
+        limit: the time limit in words, if the caller was cancelled because it ran out.
+        last_status: the HTTP status of the last temporary refusal, such as 429.
     """
 
     def __init__(self) -> None:

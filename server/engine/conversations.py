@@ -1,7 +1,7 @@
 """The part of a solve that comes from a chat request.
 
 A job's field `conversation` has the `earlier` turns as role and text, the request's `options` for the generator, its
-`notes`, and whether it `is_direct`: for one plain reply. With tools, a format or a begun reply, it has all `messages`.
+`notes`, and whether it `is_direct`: for one plain reply. With tools, a format or a prefill, it has all `messages`.
 """
 
 import re

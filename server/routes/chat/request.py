@@ -11,6 +11,7 @@ from pydantic import ConfigDict, Field, StringConstraints, field_validator, mode
 
 from quorum.models.replies import provider_fields
 from quorum.reranking.strategies import VOTE
+from quorum.server.errors import SERVER_OPTION
 from quorum.server.routes import (
     MAX_SEED,
     MAX_TEXT,
@@ -155,7 +156,7 @@ class ChatRequest(VoteOptions):
         if refused := sorted(_REFUSED.intersection([*(self.model_extra or ()), *(self.chat_template_kwargs or ())])):
             raise ValueError(f"`{refused[0]}` is not supported. Remove it.")
         if fixed := sorted(OPTIONS.keys() & (self.model_extra or ())):
-            raise ValueError(f"This route does not take `{fixed[0]}`. Set it in the server's settings.")
+            raise ValueError(SERVER_OPTION.format(fixed[0]))
         if not all(tool.get("type") or tool.get("function") for tool in self.tools or ()):
             raise ValueError('Each of the `tools` needs a type, as in {"type": "function", "function": {...}}.')
         if len(self.question) > MAX_TEXT:
@@ -193,13 +194,13 @@ class ChatRequest(VoteOptions):
 
     @property
     def is_structured(self) -> bool:
-        """Whether it has tools, a format or a begun reply. Its messages then go to the generator without our prompt."""
+        """Whether it has tools, a format or a prefill. Its messages then go to the generator without our prompt."""
         has_begun = [said.role for said in self._said if said.template_role != "system"][-1:] == ["assistant"]
         return has_begun or self._has_calls or not {"tools", "response_format"}.isdisjoint(self.generator_options())
 
     @property
     def needs_tools(self) -> bool:
-        """Whether a model that cannot call its tools is of no use."""
+        """Whether the request requires a tool call, or continues after one."""
         return self._has_calls or getattr(self, "tool_choice", None) not in (None, "auto", "none")
 
     @property
