@@ -64,4 +64,12 @@ _VERSION_0_2 = {
     "train sequential": "dry-run gpu-memory gpus",
     "train ssft": "dry-run gpu-memory gpus",
 }
-RELEASED_OPTIONS = (_FIRST, _VERSION_0_2)
+_VERSION_0_3 = {
+    "rerank": "scoring",
+    "sample": "method rounds",
+    "serve": "method rounds run-code scoring",
+    "solve": "method rounds run-code scoring",
+    "train self-training": "backend",
+    "train sequential": "backend",
+}
+RELEASED_OPTIONS = (_FIRST, _VERSION_0_2, _VERSION_0_3)
