@@ -4,15 +4,14 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
 
 from quorum.answers import is_correct as equals_expected
-from quorum.errors import InputError, RowError
-from quorum.problems import problem_hash
+from quorum.errors import InputError
+from quorum.evaluator.training.trl_rows import is_trl_file, trl_rows
 from quorum.programs.solutions import read_solution, with_language
 from quorum.samples import ReadCounts, Row
-from quorum.samples.fields.parse import parse_object, shown, shown_keys
-from quorum.samples.formats.sources import STDIN, data_files, raw_records
+from quorum.samples.fields.parse import shown
+from quorum.samples.formats.sources import data_files
 from quorum.samples.read import distinct_rows, placed_rows
 from quorum.samples.rows import DEFAULT_OPTIONS
 
@@ -58,7 +57,7 @@ def read_groups(paths: Sequence[Path]) -> list[CandidateGroup]:
 
 
 def read_samples(paths: Sequence[Path]) -> Iterator[tuple[Row, Path]]:
-    """Read samples of any supported tool, or rows of {prompt, completion, label} or {prompt, chosen, rejected}.
+    """Read samples of any supported tool, or TRL's data sets with labels.
 
     Several runs may number their samples alike. Samples that failed (`finish_reason` "error") are left out.
 
@@ -69,7 +68,7 @@ def read_samples(paths: Sequence[Path]) -> Iterator[tuple[Row, Path]]:
         InputError: a file cannot be read.
     """
     files = data_files(list(paths))
-    labelled = [path for path in files if _is_labelled(path)]
+    labelled = [path for path in files if is_trl_file(path)]
     samples = [path for path in files if path not in labelled]
     options, counts = DEFAULT_OPTIONS, ReadCounts()
     placed = placed_rows(samples, options=options, counts=counts) if samples else ()
@@ -78,7 +77,7 @@ def read_samples(paths: Sequence[Path]) -> Iterator[tuple[Row, Path]]:
             if row.finish_reason != "error":
                 yield with_language(row), path
     for path in labelled:
-        for row in _labelled(path):
+        for row in trl_rows(path):
             yield row, path
 
 
@@ -148,42 +147,3 @@ def _steps(row: Row, path: Path) -> tuple[bool, ...] | None:
             f"{num_lines} lines, got {shown(steps)}. Correct the row or remove the field."
         )
     return tuple(steps)
-
-
-def _is_labelled(path: Path) -> bool:
-    """Whether a file contains prompts with labeled completions. Standard input, which can only be read once, does not.
-
-    Samples may name their prompt, too.
-    """
-    first = None if path == STDIN else next(raw_records(path), None)
-    record = {} if first is None else parse_object(first[1], path, first[0])
-    has_labels = "chosen" in record or {"completion", "label"} <= record.keys()
-    return has_labels and "prompt" in record and "generation" not in record
-
-
-def _labelled(path: Path) -> Iterator[Row]:
-    for line, raw in raw_records(path):
-        record = parse_object(raw, path, line)
-        prompt = _text(record, "prompt", path, line)
-        if "completion" in record:
-            label = record.get("label")
-            if not isinstance(label, bool) and label not in (0, 1):
-                raise RowError(path, line, f"`label` must be true, false, 1 or 0, got {shown(label)}.")
-            yield _sample(prompt, _text(record, "completion", path, line), is_correct=bool(label))
-        else:
-            for name in ("chosen", "rejected"):
-                yield _sample(prompt, _text(record, name, path, line), is_correct=name == "chosen")
-
-
-def _sample(prompt: str, solution: str, *, is_correct: bool) -> Row:
-    return Row(id=problem_hash(prompt), sample=0, problem=prompt, generation=solution, symbolic_correct=is_correct)
-
-
-def _text(record: dict[str, Any], name: str, path: Path, line: int) -> str:
-    value = record.get(name)
-    if isinstance(value, list) and len(value) == 1 and isinstance(value[0], dict):  # a chat, as in `quorum export`
-        value = value[0].get("content")
-    if not isinstance(value, str):
-        instead = f"got {shown(value)}" if name in record else f"the row only has {shown_keys(record) or 'no fields'}"
-        raise RowError(path, line, f"`{name}` must be text; {instead}.")
-    return value

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 
 from pydantic import BaseModel
 
-from quorum.answers import Grade, extract_answer, grade
+from quorum.answers.extract import solves
 from quorum.problems.held_out import problem_hash
 from quorum.problems.sets import ProblemFields, ProblemRecord, ProblemRow, ProblemSet
 
@@ -54,7 +54,7 @@ def correct_solutions(rows: Iterable[ProblemRow]) -> Iterator[ProblemRow]:
         key = problem_hash(row.problem)
         if key in seen or row.solution is None or row.expected_answer is None:
             continue
-        if grade(candidate=extract_answer(row.solution), expected=row.expected_answer) is Grade.EQUAL:
+        if solves(row.solution, problem=row.problem, expected=row.expected_answer):
             seen.add(key)
             yield row
 

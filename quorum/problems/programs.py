@@ -15,6 +15,7 @@ question per template is kept, and the split divides templates.
 """
 
 import re
+import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
@@ -98,7 +99,7 @@ MOST_ROUNDED = 0.01  # share of the result that rounding may change; 3 for 3.4 i
 
 def _is_rounded(value: float, text: str) -> bool:
     """Whether a decimal number is the value, rounded or cut off after its last digit: 270 for 270.0416."""
-    if _NUMBER.fullmatch(text.removeprefix("-")) is None:
+    if _NUMBER.fullmatch(text.removeprefix("-")) is None or abs(value) > sys.float_info.max:
         return False
     unit = 10.0 ** -len(text.partition(".")[2])
     missing = value - float(text) if value >= 0 else float(text) - value
@@ -284,8 +285,12 @@ def _numbers(problem: str) -> list[str]:
 TEMPLATE_VALIDATION_SHARE = 0.1  # of the templates; the paper has 0.7K of 7.5K
 
 _QUESTION_NUMBER = re.compile(r"\d+(?:[.,]\d+)*|\.\d+")
-_OPTION = re.compile(r"([a-e]) ?\) ?(.*?)(?= ?, ?[a-e] ?\)|$)", re.DOTALL)
-_VALUE = re.compile(r"-?(?:\d+(?:,\d{3})+(?:\.\d+)?|\d*\.?\d+)(?: ?/ ?\d+)?")
+_OPTION = re.compile(r"""([a-e]) ?\) ?(.*?)(?=['"]? ?, ?['"]?[a-e] ?\)|(?:['"]\])?$)""", re.DOTALL)
+_DECIMAL = r"(?:\d+(?:,\d{3})+(?:\.\d+)?|\d*\.?\d+)"
+_VALUE = re.compile(  # options have spaces around every sign: `- 15`, `3 : 7`, `4 1 / 2`
+    rf"(?P<minus>(?<![a-z.] )[-–−] ?)?(?:(?P<whole>\d+) (?P<above>\d+) ?/ ?(?P<below>\d+)"
+    rf"|(?P<number>{_DECIMAL}(?: ?/ ?\d+|(?: ?: ?{_DECIMAL})+)?))"
+)
 
 
 def mathqa_python(
@@ -358,12 +363,18 @@ def _fields(record: ProblemRecord) -> ProblemFields:
         raise ValueError(f"MathQA needs `Problem` or `text`; got only {', '.join(record) or 'no fields'}")
     options = record.get("options")
     answers = dict(_OPTION.findall(options)) if isinstance(options, str) else {}
-    value = _VALUE.search(answers.get(str(record.get("correct")), ""))
     return {
         "problem": record["Problem"],
-        "expected_answer": None if value is None else value[0].replace(",", "").replace(" ", ""),
+        "expected_answer": _option_value(answers.get(str(record.get("correct")), "")),
         **present(solution=record.get("Rationale"), linear_formula=record.get("linear_formula")),
     }
+
+
+def _option_value(option: str) -> str | None:
+    if (value := _VALUE.search(option)) is None:
+        return None
+    number = value["number"] or f"{int(value['whole']) * int(value['below']) + int(value['above'])}/{value['below']}"
+    return "-" * bool(value["minus"]) + number.replace(",", "").replace(" ", "")
 
 
 MATHQA = ProblemSet(

@@ -1,5 +1,8 @@
 """Writing trained weights as a Hugging Face model folder. All of it happens on the CPU."""
 
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +32,40 @@ def save_model(
             part.dtype = dtype  # save_pretrained wrote the dtype of the weights in training
     config.save_pretrained(folder)
     tokenizer.save_pretrained(folder)
+    _add_end_token(folder, tokenizer.eos_token_id)
+    _add_version_4_names(folder)
+
+
+def _add_end_token(folder: Path, token: int | None) -> None:
+    """Training ends each text with the tokenizer's end token, which the base model's settings may not list."""
+    if token is not None:
+        with _edited(folder / "generation_config.json") as settings:
+            known = settings.get("eos_token_id")
+            known = [known] if isinstance(known, int) else known or []
+            if token not in known:
+                settings["eos_token_id"] = [token, *known]
+
+
+def _add_version_4_names(folder: Path) -> None:
+    """Without these, transformers 4 cannot load the tokenizer, and silently takes its default for `rope_theta`."""
+    with _edited(folder / "config.json") as config:
+        rope = dict(config.get("rope_parameters") or {})
+        if "rope_theta" in rope:
+            config["rope_theta"] = rope.pop("rope_theta")
+            if rope.get("rope_type", "default") != "default":
+                config["rope_scaling"] = rope
+    with _edited(folder / "tokenizer_config.json") as config:
+        if config.get("tokenizer_class") == "TokenizersBackend":
+            config["tokenizer_class"] = "PreTrainedTokenizerFast"
+        if isinstance(config.get("extra_special_tokens"), list):
+            config["additional_special_tokens"] = config.pop("extra_special_tokens")
+
+
+@contextmanager
+def _edited(path: Path) -> Iterator[dict[str, Any]]:
+    settings = json.loads(path.read_bytes()) if path.exists() else {}
+    yield settings
+    path.write_text(json.dumps(settings, indent=2, sort_keys=True) + "\n", encoding="utf-8")
 
 
 def save_merged(

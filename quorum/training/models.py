@@ -163,10 +163,10 @@ def add_adapters(model: PreTrainedModel, section: LoraSection, *, seed: int) -> 
     """Wrap the model with LoRA adapters and freeze its other weights.
 
     Raises:
-        InputError: the model has no such layers, or they are embeddings.
+        InputError: the model has no such layers, or they are embeddings or tied to them.
     """
     from peft import LoraConfig, get_peft_model
-    from peft.tuners.lora import Embedding
+    from peft.tuners.lora import Embedding, LoraLayer
 
     targets = section.target_modules
     config = LoraConfig(
@@ -182,12 +182,20 @@ def add_adapters(model: PreTrainedModel, section: LoraSection, *, seed: int) -> 
             warnings.simplefilter("ignore", FutureWarning)  # peft uses a name that transformers has deprecated
             warnings.filterwarnings("ignore", r".* (rank|alpha)_pattern keys")  # its own, for fused experts
             warnings.filterwarnings("ignore", "fan_in_fan_out")  # it corrects this itself, for GPT-2's layers
+            warnings.filterwarnings("ignore", ".*tie_word_embeddings")  # refused below
             adapted = get_peft_model(model, config)
     except ValueError as error:
         raise InputError(f"lora.target_modules: no such layers in this model: {_first_line(error)}") from error
     embeddings = [name.rpartition(".")[2] for name, layer in adapted.named_modules() if isinstance(layer, Embedding)]
     if embeddings:
         raise InputError(f"lora.target_modules: embedding layers cannot have adapters. Remove {embeddings[0]}.")
+    head: Any = model.get_output_embeddings()
+    if isinstance(head, LoraLayer) and head.weight is model.get_input_embeddings().weight:
+        name = next(name for name, layer in model.named_modules() if layer is head)
+        raise InputError(
+            f"lora.target_modules: {name} shares its weights with the input embeddings, so merging its adapter would "
+            f"break the saved model. Remove {name}."
+        )
     return adapted
 
 
