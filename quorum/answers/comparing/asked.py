@@ -39,6 +39,8 @@ def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
         and says_something_else(answer, problem, expected)
     ):
         return f"{answer} {_UNDECIDED}"
+    if expected and expected.count(", ") == answer.count(",") > 0 and _LIKE_THOUSANDS.fullmatch(answer):
+        answer = answer.replace(",", ", ")  # `30,150` is a list where one is expected
     if expected and "=" in expected and _BARE_TUPLE.match(answer):
         answer = _with_names(answer, problem, expected)
     if "=" in answer and len(answer) <= _MAX_REWRITTEN:
@@ -59,6 +61,7 @@ def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
     return _renamed(_in_scale_of(_as_hour(answer, problem, expected), problem, expected), problem, expected)
 
 
+_LIKE_THOUSANDS = re.compile(r"-?\d{1,3}(?:,[1-9]\d\d)+")
 _UNDECIDED = "= ?"  # no grammar reads an answer that ends so
 _WORD = re.compile(
     r"\$?(?:\\(?:text|math)[a-z]*\{)?(?!(?i:yes|no|true|false)\b)([A-Za-z][A-Za-z ]{0,40}[A-Za-z])\}?\$?"

@@ -51,3 +51,8 @@ def test_a_model_that_asks_itself_again_keeps_its_first_answer():
 def test_references_with_a_tag_or_without_their_base():
     assert reference_answer("We multiply 2 by 5.\n[ANS] 10<|endoftext|>") == "10"
     assert solves(r"$\boxed{1331}_5$", problem="What is the base five product of $121_5$ and $11_5$?", expected="1331")
+
+
+@pytest.mark.parametrize(("expected", "is_right"), [(r"30^\circ, 150^\circ", True), ("30150", True), ("30, 15", False)])
+def test_a_list_without_spaces(expected, is_right):
+    assert solves(r"$\boxed{30,150}$", problem="Find all angles with sine 1/2.", expected=expected) == is_right
