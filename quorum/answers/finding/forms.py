@@ -48,7 +48,7 @@ _ASKS_DATE = re.compile(r"\bdate\b|MM/DD|YYYY", re.IGNORECASE)
 _ASKS_LETTER = re.compile(r"\b(?:which of the(?:se| following)|options?|choices?)\b", re.IGNORECASE)
 _ASKS_WORDS = re.compile(
     r"\b(?:who|whom|whose|where|(?:which|what)(?: is the)? (?:capital|city|country|colou?r|day|month"
-    r"|name|word|animal))\b[^.?]{0,200}\?",
+    r"|weekday|season|shape|direction|name|word|animal)|(?:(?<![a-z,] )|(?<=\b[io]n ))which)\b[^.?]{0,200}\?",
     re.IGNORECASE,
 )
 _ASKS_AMOUNT = re.compile(r"\bhow (?:many|much|long|far|old)\b|[$=]", re.IGNORECASE)

@@ -208,13 +208,19 @@ def find_statements(text: str, boxed: Sequence[Statement]) -> list[Statement]:
         if (
             found
             and answer is not None
-            and not (answer.startswith("\\boxed") and is_placeholder(answer.removeprefix("\\boxed")))
+            and not _is_instruction(text, marker, answer)
             and not (_is_step(text, marker, ceiling) or _opens_solution(text, marker, answer))
         ):
             firm = found.certain and _commits(text, marker, floor)
             statements.append(Statement(marker.start, marker.end, answer, found.certain, firm))
         floor = marker.end
     return statements
+
+
+def _is_instruction(text: str, marker: Marker, answer: str) -> bool:
+    """Whether an empty box only shows the format. At the end of a text, it says that the model has given up."""
+    is_empty = answer.startswith("\\boxed") and is_placeholder(answer.removeprefix("\\boxed"))
+    return is_empty and len(text) - marker.end > len(answer) + 20
 
 
 def _is_step(text: str, marker: Marker, ceiling: int) -> bool:

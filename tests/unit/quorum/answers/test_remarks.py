@@ -56,3 +56,8 @@ def test_references_with_a_tag_or_without_their_base():
 @pytest.mark.parametrize(("expected", "is_right"), [(r"30^\circ, 150^\circ", True), ("30150", True), ("30, 15", False)])
 def test_a_list_without_spaces(expected, is_right):
     assert solves(r"$\boxed{30,150}$", problem="Find all angles with sine 1/2.", expected=expected) == is_right
+
+
+@pytest.mark.parametrize("problem", ["On which weekday did May 3 fall? Be brief.", "Which planet is the sixth?"])
+def test_a_question_for_a_word_needs_no_reference(problem):
+    assert extract_answer("Saturn\n", problem=problem) == "Saturn"
