@@ -54,7 +54,7 @@ def test_requests_are_equal_field_by_field(tmp_path, monkeypatch, reasoning, opt
         with serving("--config", "plan/serve.yaml", "--set", "cache_entries=0") as url:
             for path, body in {
                 "solve": {"question": QUESTIONS[0]},
-                "chat/completions": {"model": "quorum", "messages": messages},
+                "chat/completions": {"model": "quorum", "messages": messages, "temperature": 0},  # for the fixed seed
             }.items():
                 httpx.post(f"{url}/v1/{path}", json=body, timeout=HANGS_S).raise_for_status()
                 assert taken(model) == sampled
