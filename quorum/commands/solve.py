@@ -108,7 +108,7 @@ def _write(lines: Iterable[str], output: Path | None) -> None:
 
 def _settings(solver: "Solver", args: argparse.Namespace) -> dict[str, Any]:
     """What decides the answers and their form. A run with other settings cannot be resumed."""
-    from quorum.loading.models import engine_name, model_digest
+    from quorum.loading.models import Kind, engine_name, model_digest
     from quorum.models.prompts import SolutionPrompt
     from quorum.models.remote.api_keys import recorded_name, with_own_keys
     from quorum.runs.shards import unfinished_settings
@@ -120,8 +120,10 @@ def _settings(solver: "Solver", args: argparse.Namespace) -> dict[str, Any]:
     settings["generator_files"] = model_digest(settings["generator"], "generator")
     if settings["evaluator"] not in (None, NONE):
         settings["evaluator_files"] = model_digest(settings["evaluator"], "evaluator")
-    before, with_keys = unfinished_settings(args.output), with_own_keys(settings["generator"], settings["evaluator"])
-    for kind, keyed in zip(("generator", "evaluator"), with_keys, strict=True):
+    before = unfinished_settings(args.output)
+    generator, evaluator = with_own_keys(settings["generator"], settings["evaluator"])
+    with_keys: dict[Kind, str | None] = {"generator": generator, "evaluator": evaluator}
+    for kind, keyed in with_keys.items():
         if keyed:
             # A server may move, so its model's name counts. Runs of version 0.3 and before recorded the URL.
             name = recorded_name(settings[kind])

@@ -189,7 +189,7 @@ def add_adapters(model: PreTrainedModel, section: LoraSection, *, seed: int) -> 
     embeddings = [name.rpartition(".")[2] for name, layer in adapted.named_modules() if isinstance(layer, Embedding)]
     if embeddings:
         raise InputError(f"lora.target_modules: embedding layers cannot have adapters. Remove {embeddings[0]}.")
-    head: Any = model.get_output_embeddings()
+    head = model.get_output_embeddings()  # type: ignore[no-untyped-call]
     if isinstance(head, LoraLayer) and head.weight is model.get_input_embeddings().weight:
         name = next(name for name, layer in model.named_modules() if layer is head)
         raise InputError(

@@ -46,8 +46,8 @@ def with_chat(options: SolveOptions, chat: Mapping[str, Any], *, question: str, 
     is_local = isinstance(generator, JobSampler)
     if is_local and (messages or asked.keys() - {"stop", TEMPLATE_OPTIONS, *_OWN_PARAMS}):
         raise TaskRefused(
-            "The request needs a generator behind a URL. This one takes no `response_format`, tool results or begun "
-            f"reply, and beyond the options of a vote only `stop`, `top_k`, `min_p`, `presence_penalty` and "
+            "The request needs a generator behind a URL. This one takes no `response_format`, tool results or "
+            f"prefill, and beyond the options of a vote only `stop`, `top_k`, `min_p`, `presence_penalty` and "
             f"`{TEMPLATE_OPTIONS}`."
         )
     options = replace(options, notes=(*chat.get("notes", ()), *options.notes))

@@ -82,7 +82,10 @@ class SampledCompletion:
     ) -> None:
         if reason := body.why_no_vote():
             raise HTTPException(422, reason)
-        question = body.as_solve_request(is_greedy=is_direct or service.engine.sampling["temperature"] == 0)
+        question = body.as_solve_request(
+            is_greedy=is_direct or service.engine.sampling["temperature"] == 0,
+            keeps_seed=service.engine.models.get("generator") == "embedded",  # so that examples keep their answers
+        )
         chat: dict[str, Any] = {
             "earlier": body.earlier,
             "options": body.generator_options(),

@@ -22,6 +22,7 @@ from quorum.server.routes import (
     Temperature,
     Text,
     Timeout,
+    TopP,
     VoteOptions,
 )
 from quorum.server.routes.solve import SolveRequest
@@ -129,12 +130,12 @@ class ChatRequest(VoteOptions):
         None, description="Number of replies to sample. A vote always has one choice, and 1 means the default."
     )
     temperature: Temperature | None = None
-    top_p: Annotated[float, Field(ge=0, le=1)] | None = None
+    top_p: TopP | Literal[0] | None = None
     top_k: Annotated[int, Field(ge=-1, lt=2**31)] | None = None
     min_p: Annotated[float, Field(ge=0, le=1)] | None = None
     max_tokens: MaxTokens | None = None
     max_completion_tokens: MaxTokens | None = None
-    seed: Annotated[int, Field(ge=-(2**63), lt=2**64)] | None = Field(
+    seed: Annotated[int, Field(ge=-(2**63), le=2**64 - 1)] | None = Field(
         None, description="Without one, or with -1, the samples are fresh."
     )
     stop: Name | Annotated[list[Name], Field(max_length=64)] | None = None
@@ -226,7 +227,7 @@ class ChatRequest(VoteOptions):
         """The body for the model server, when the request passes through."""
         return self.model_dump(exclude=set(VOTE_OPTIONS), exclude_unset=True)
 
-    def as_solve_request(self, *, is_greedy: bool = False) -> SolveRequest:
+    def as_solve_request(self, *, is_greedy: bool = False, keeps_seed: bool = False) -> SolveRequest:
         """The same question for `/v1/solve`.
 
         `n` = 1 means the server's default, because many clients always send it. A temperature or `top_p` of 0 asks for
@@ -236,9 +237,10 @@ class ChatRequest(VoteOptions):
 
         Args:
             is_greedy: draw one greedy sample for a repeatable answer.
+            keeps_seed: use the server's seed instead of a fresh one.
         """
         repeats = 0 in (self.temperature, self.top_p)
-        own_seed = None if repeats else secrets.randbelow(MAX_SEED)
+        own_seed = None if repeats or keeps_seed else secrets.randbelow(MAX_SEED)
         given: dict[str, Any] = {
             "n": None if self.n == 1 else self.n,
             "temperature": max(0.01, self.temperature) if self.temperature else None,

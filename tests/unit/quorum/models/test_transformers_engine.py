@@ -214,7 +214,7 @@ class TestOtherArchitectures:
     def test_generate_gives_the_samples_of_our_decoder(self, monkeypatch):
         model, params = loaded(), replace(PARAMS, top_p=0.9, presence_penalty=0.5, stop_strings=("a",))
         ours = by_key(TransformersEngine(model).sample(REQUESTS, params))
-        monkeypatch.setattr(model.model, "_is_stateful", True)
+        monkeypatch.setattr(model.model, "_is_stateful", True, raising=False)
         engine = TransformersEngine(model)
         assert not engine.has_slots
         assert by_key(engine.sample(REQUESTS, params)) == ours
