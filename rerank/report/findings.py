@@ -238,7 +238,7 @@ def _scores(report: Report) -> list[str]:
         return [
             advice
             or "The samples have no scores, so reranking by scores is not measured. Score them with a verifier "
-            "(`quorum score`), or name their column with `--score`."
+            "(`quorum score`), name their column with `--score`, or add `reward_model_score` to the rows."
         ]
     quality = report.score_quality
     if quality is None or quality.auroc is None:

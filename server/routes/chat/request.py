@@ -22,7 +22,6 @@ from quorum.server.routes import (
     Temperature,
     Text,
     Timeout,
-    TopP,
     VoteOptions,
 )
 from quorum.server.routes.solve import SolveRequest
@@ -130,7 +129,7 @@ class ChatRequest(VoteOptions):
         None, description="Number of replies to sample. A vote always has one choice, and 1 means the default."
     )
     temperature: Temperature | None = None
-    top_p: TopP | Literal[0] | None = None
+    top_p: Annotated[float, Field(le=1)] | None = Field(None, description="From 0, which acts like temperature 0.")
     top_k: Annotated[int, Field(ge=-1, lt=2**31)] | None = None
     min_p: Annotated[float, Field(ge=0, le=1)] | None = None
     max_tokens: MaxTokens | None = None
@@ -158,6 +157,8 @@ class ChatRequest(VoteOptions):
             raise ValueError(f"`{refused[0]}` is not supported. Remove it.")
         if fixed := sorted(OPTIONS.keys() & (self.model_extra or ())):
             raise ValueError(SERVER_OPTION.format(fixed[0]))
+        if (self.top_p or 0) < 0:
+            raise ValueError("`top_p` must be between 0 and 1.")
         if not all(tool.get("type") or tool.get("function") for tool in self.tools or ()):
             raise ValueError('Each of the `tools` needs a type, as in {"type": "function", "function": {...}}.')
         if len(self.question) > MAX_TEXT:
