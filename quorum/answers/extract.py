@@ -4,7 +4,7 @@ import re
 from functools import lru_cache
 
 from quorum.answers.comparing.equivalence import is_correct
-from quorum.answers.finding.boxes import find_boxes
+from quorum.answers.finding.boxes import ANSWER_TAG, find_boxes
 from quorum.answers.finding.thinking import final_marker, opens_thinking, split_thinking, without_thinking
 from quorum.answers.parsing.notations import as_in, asked_base
 from quorum.answers.reading import read_sample
@@ -23,7 +23,7 @@ __all__ = [
 
 _PROSE_WORD = re.compile(r"(?<![\\A-Za-z])[A-Za-z]{2,}")  # not a LaTeX command
 _SOLUTION_WORDS = 3  # at least
-_MARKS = ("####", "\\boxed", "\\fbox", "<answer>", "[ANS]", "[ANSWER]", "\nA: ")
+_MARKS = ("####", "\\boxed", "\\fbox", "\nA: ")
 _STATED = re.compile(r"(?:\b[Tt]he (?:final )?answer is\b|\bAnswer:)[^\n]{1,200}\s*\Z")
 _EXPLAINED = re.compile(
     r"(-?\$?\d[\d,]*(?:[./]\d+)?%?)\.? \((?:[Uu]sing|[Bb]ecause|[Ss]ince|[Bb]y|[Ff]rom)\b.*\)\.?", re.DOTALL
@@ -60,7 +60,7 @@ def reference_answer(text: str | None) -> str | None:
         text = wrapped[1] or wrapped[3]
     if text is not None and (explained := _EXPLAINED.fullmatch(text.strip())):
         return explained[1]
-    if text is None or not any(mark in text for mark in _MARKS):
+    if text is None or not (any(mark in text for mark in _MARKS) or ANSWER_TAG.search(text)):
         return (extract_answer(text, last_number=False) or text) if text and _STATED.search(text) else text
     return extract_answer(text) or text
 

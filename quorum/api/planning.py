@@ -23,6 +23,7 @@ from quorum.models.token_probs import FIELDS as TOKEN_PROBS
 from quorum.reranking.display.markup import inert, to_html
 from quorum.reranking.grading.excerpts import TRAINING_CHARS
 from quorum.reranking.grading.grade import Graded, GradedProblem, has_scores
+from quorum.reranking.grading.summary import score_advice
 from quorum.reranking.learned.cross_validation import CrossValidation, cross_validate
 from quorum.reranking.learned.reranker import Reranker
 from quorum.reranking.learned.training import train_validated
@@ -167,7 +168,7 @@ def plan(
     notes = samples.warnings + caveats(graded, fewest) + _cost_notes(graded, budget)
     if not graded.has_scores:
         notes.append(
-            samples.reading.score_advice()
+            score_advice(samples.reading)
             or "The samples have no scores, so no plan uses a verifier. To try one, run `quorum score`."
         )
     validation = None

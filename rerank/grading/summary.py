@@ -17,7 +17,7 @@ MAX_ENDINGS = 5_000  # rows from which the examples are chosen
 ENDING, MAX_ANSWER = 70, 30  # characters
 MIN_RARER_GRADE = 3  # samples; with fewer, grades agree by luck
 MAX_UNREAD = 8  # columns that are listed
-MIN_ACCURACY = 0.02  # below it, a misread file is as likely as a weak model
+MIN_ACCURACY = 0.02  # below it, the file may have been misread
 _SCORE_NAME = re.compile(r"score|reward|verifier|confidence|(?<![a-z])[po]?rm(?![a-z])", re.IGNORECASE)
 ROLES = {
     "generation": "solutions",
@@ -96,12 +96,6 @@ class InputSummary:
         """The same in up to three lines, for one side of a comparison."""
         first = " ".join([self._source(), self._usage(), *self._options()])
         return [f"{side}: {line}" for line in (first, *map(str, self.examples))]
-
-    def score_advice(self) -> str | None:
-        """For samples without scores: how to rank by an unread column whose name suggests that it has some."""
-        name = next(filter(_SCORE_NAME.search, self.unread_columns), None)
-        option = code(f"--score {shlex.quote(name or '')}", 200)
-        return name and f"No column was read as scores. If {code(name)} has a verifier's, add {option}."
 
     def _source(self) -> str:
         parts = ["Quorum's own rows" if tool == "canonical" else f"the output of {tool}" for tool in self.tools]
@@ -184,6 +178,14 @@ def summarise_input(graded: Graded, counts: ReadCounts, options: ReadOptions, en
         examples=_examples(graded, endings) if status == "guessed" or _is_hardly_right(graded) else (),
         doubts=tuple(note for note in counts.notes if not note.endswith(CONFIRMED)),
     )
+
+
+def score_advice(summary: InputSummary) -> str | None:
+    """Suggest `--score` for the first unread column that is named like a score."""
+    if (name := next(filter(_SCORE_NAME.search, summary.unread_columns), None)) is None:
+        return None
+    option = code(f"--score {shlex.quote(name)}", 200)
+    return f"No column was read as scores. If {code(name)} holds a verifier's scores, add {option}."
 
 
 def _is_hardly_right(graded: Graded) -> bool:

@@ -5,6 +5,7 @@ import re
 from quorum.reranking.display.names import RERANKER, stem
 from quorum.reranking.display.numbers import counted, interval, p_value, percent, points
 from quorum.reranking.estimators.estimates import Metric, PairedComparison
+from quorum.reranking.grading.summary import score_advice
 from quorum.reranking.planning.scoring_costs import scoring_sentence
 from quorum.reranking.report.report import Report
 from quorum.reranking.strategies import VOTE, WEIGHTED_VOTE
@@ -234,7 +235,7 @@ def _joint_vote(report: Report) -> list[str]:
 
 def _scores(report: Report) -> list[str]:
     if not report.has_scores:
-        advice = report.reading.score_advice() if report.reading else None
+        advice = score_advice(report.reading) if report.reading else None
         return [
             advice
             or "The samples have no scores, so reranking by scores is not measured. Score them with a verifier "

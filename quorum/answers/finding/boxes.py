@@ -163,7 +163,7 @@ def _is_joint(gap: str) -> bool:
     )
 
 
-_TAG = re.compile(
+ANSWER_TAG = re.compile(
     r"[<\[](?:(?P<slash>/?)(?:final[_ -]?)?ans(?:wer)?|\|(?:begin|(?P<end>end))_of_box\|)[>\]]", re.IGNORECASE
 )
 _FIELD = re.compile(  # of a JSON object, with a string, a number or a list of numbers
@@ -195,7 +195,7 @@ def find_tags(text: str, boxes: Sequence[Box]) -> list[Box]:
     actions = list(_ACTION.finditer(text)) if any(map(text.__contains__, _ACTION_HINTS)) else []
     if not fields and not actions and "<" not in text and "[" not in text:
         return []
-    tags = list(_TAG.finditer(text))
+    tags = list(ANSWER_TAG.finditer(text))
     found = [Box(field.start(field.lastgroup or 0), field.end(), (_unescaped(field),)) for field in fields]
     found += [Box(action.start(), action.end(), (action[action.lastindex or 0],)) for action in actions]
     found += [
@@ -216,7 +216,7 @@ def find_tags(text: str, boxes: Sequence[Box]) -> list[Box]:
 
 def final_tag(text: str, floor: int) -> int | None:
     """Where the answer tag opens that a text ends with, apart from special tokens; None if it ends otherwise."""
-    tags = list(_TAG.finditer(text, floor))[-2:]
+    tags = list(ANSWER_TAG.finditer(text, floor))[-2:]
     is_pair = [tag["slash"] for tag in tags] == ["", "/"]
     return tags[0].start() if is_pair and _ONLY_TOKENS.fullmatch(text, tags[1].end()) else None
 

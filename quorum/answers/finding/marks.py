@@ -51,7 +51,8 @@ _REMARK = re.compile(
 _CORRECTION = re.compile(
     r"\b(?:wait|oops|sorry|however|mistake|error|wrong|incorrect|fail|forgot|missed|instead|should (?:be|have)|final"
     r"|correct(?:ion|ed| answer))|(?:\bnot|n't) (?:match|work|hold|right|correct|equal|satisf|\$?\d)"
-    r"|[.?!:\n]\s*(?:actually|but|no)\b|\n\W*answer\b|####",
+    r"|[.?!:\n]\s*(?:actually|but|no)\b|\n\W*answer\b|####"
+    r"|\bagain\b|\bre-?(?:check|comput|calculat)|\b(?:so|thus|therefore|hence),? the answer is\W*\Z",
     re.IGNORECASE,
 )
 # A whole reply that is a choice (`C`, `(C)`, `C. Paris`) or a verdict
@@ -193,7 +194,7 @@ def _with_statements(text: str, boxed: list[Statement]) -> list[Statement]:
 def _is_remark(text: str, box: Statement, statement: Statement) -> bool:
     """Whether a statement only checks a box or comments on it: "\\boxed{14}. Indeed, the roots are 2 and 7."
 
-    A correction is no remark, nor is a result that follows from a boxed step: "\\boxed{3k}. So the answer is 15."
+    Corrections still count, and so do results that follow from a boxed step: "\\boxed{3k}. So the answer is 15."
     """
     if not 0 <= statement.start - box.end <= _TAILS[-1]:
         return False

@@ -18,6 +18,8 @@ FILLER = "We count them one by one. "
         ("Note that a calculator gives the answer $13.98$.", "14"),
         ("By the way, for six crates the answer is 12.", "14"),
         ("(In binary, the answer is 1110.)", "14"),
+        ("Checking again, I get 13. The answer is 13.", "13"),
+        ("Note that half are ripe, so the answer is 7.", "7"),
         ("Wait. The answer is 13.", "13"),
         ("Let us check: that does not match. The answer is 13.", "13"),
         ("Note that I forgot one. The answer is 15.", "15"),
@@ -61,3 +63,17 @@ def test_a_list_without_spaces(expected, is_right):
 @pytest.mark.parametrize("problem", ["On which weekday did May 3 fall? Be brief.", "Which planet is the sixth?"])
 def test_a_question_for_a_word_needs_no_reference(problem):
     assert extract_answer("Saturn\n", problem=problem) == "Saturn"
+
+
+@pytest.mark.parametrize(
+    "end",
+    [
+        "[ans] 10",
+        "[Answer] 10",
+        "<ANSWER>10</ANSWER>",
+        "<final_answer>10</final_answer>",
+        "<|begin_of_box|>10<|end_of_box|>",
+    ],
+)
+def test_a_reference_takes_the_same_tags_as_a_solution(end):
+    assert reference_answer(f"We multiply 2 by 5.\n{end}") == "10"
