@@ -25,6 +25,11 @@ _LABELLED = re.compile(r"[\s*]*(?:\(([A-Ka-e])\)(?:\s|\Z)|([A-K])(?:\)|\.\s|[.*]
 _IN_BRACKETS = re.compile(r"(?<![^\s*])\(?([A-K])\)")  # but not P(A)
 _REJECTED = re.compile(r"\b(?:incorrect|wrong|not (?:the )?(?:correct|right|answer)|is not \(?[A-K]\b)")
 _WORDS = re.compile(r"[^\W\d_]+(?:[ '’-][^\W\d_]+){0,2}")
+_DECLINES = re.compile(
+    r"\A(?:I|we)(?:['’]| (?!and |or |only))|\b(?:sorry|unsure|not sure|no idea|(?:cannot|can['’]t|to) (?:say|tell)"
+    r"|(?:not|don['’]t) know|who knows)\b",
+    re.IGNORECASE,
+)
 _MATHEMATICS = re.compile(r"[\d\\=+*/^$]")
 _STATED = re.compile(r".*\banswer(?: is\b:?|\**:)[*\s]*(\S[^\n]*)\Z", re.IGNORECASE | re.DOTALL)
 _THOUSANDS = re.compile(r"\d,(?:\\!\s?)?\d{3}(?!\d)")
@@ -102,7 +107,7 @@ def in_form(kind: Kind, text: str) -> str | None:
     """The answer of a text that is of this kind; None if it has none, or the kind is a value.
 
     "No, 91 is 7 times 13." is `No` and "It is 1, which is option A." is `A`. A reply of up to three words is the answer
-    as it stands, and so is a last line after "The answer is".
+    as it stands, unless it declines, and so is a last line after "The answer is".
     """
     end = text[-_REACH:].strip()
     if kind == "value":
@@ -118,7 +123,7 @@ def in_form(kind: Kind, text: str) -> str | None:
     elif stated := _STATED.match(end):
         return stated[1].partition(". ")[0].strip(".*\"' ") or None
     reply = end.rstrip(".")
-    return reply if _WORDS.fullmatch(reply) else None
+    return reply if _WORDS.fullmatch(reply) and not _DECLINES.search(reply) else None
 
 
 def all_parts(num_parts: int | None, text: str, start: int) -> str | None:
