@@ -10,6 +10,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from quorum.errors import InputError, RowError, unknown
+from quorum.problems.apps_folders import split_folders, split_records
 from quorum.problems.sets import (
     ANY,
     APPS,
@@ -91,7 +92,9 @@ def read_problems(
             raise unknown("--field", name, ProblemRow.model_fields)
     if options.fields is not None and "problem" not in options.fields:
         raise InputError("--field must say which field has the problem. Add --field problem=NAME.")
-    files = data_files([Path(path) for path in paths])
+    splits = {Path(path): split_folders(Path(path)) for path in paths}
+    folders, others = list(itertools.chain(*splits.values())), [path for path in splits if not splits[path]]
+    files = [*(data_files(others) if others or not folders else []), *folders]
     reader = _ProblemReader(options, counts)
     return reader.checked(reader.files(files))
 
@@ -221,7 +224,7 @@ class _ProblemReader:
 
 def _records(path: Path) -> Iterator[tuple[int, Raw]]:
     """The records of a file. If it is one JSON object without a question, they are the table in it."""
-    records = raw_records(path)
+    records = split_records(path) if path.is_dir() else raw_records(path)
     if kind_of(path) != ".json":
         yield from records
         return

@@ -6,12 +6,15 @@ import re
 import warnings
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
 from quorum.answers import extract_answer
+from quorum.answers.comparing.equivalence import is_correct
 from quorum.answers.extract import find_boxes, reference_answer
+from quorum.answers.parsing.names import items
 from quorum.samples.fields.chat import options_of, question_text, with_options
 from quorum.samples.fields.columns import NAMES, column_named, filled_columns, value_of
 from quorum.samples.fields.parse import shown, shown_keys
@@ -64,6 +67,9 @@ class ProblemRow(BaseModel):
 ProblemRecord = Mapping[str, Any]
 ProblemFields = dict[str, Any]  # of a problem row, not validated yet
 
+_ASKS_LIST = re.compile(r"\bseparated by commas\b|\b(?:find|enter|list) all\b", re.IGNORECASE)
+_ASKS_ONE = re.compile(r"\b(?:enter|give) only one\b|, not both\b", re.IGNORECASE)
+_OR = re.compile(r"\bor\b")
 _CALCULATOR = re.compile(r"<<[^<>]*>>")
 
 
@@ -108,16 +114,31 @@ def _gsm8k(record: ProblemRecord) -> ProblemFields:
 
 
 def _math(record: ProblemRecord) -> ProblemFields:
-    r"""MATH: the answer is in the last `\boxed{}` of `solution`, even if more text follows.
-
-    Two boxes joined by "and" or "or" are one answer with two parts. `level` and `type` are kept.
-    """
+    r"""MATH: the answer is in the last `\boxed{}` of `solution`, even if more text follows. Other fields are kept."""
     problem, solution = text_field(record, "problem"), text_field(record, "solution")
-    boxes = find_boxes(solution)
-    answer = extract_answer(solution[boxes[-1].start : boxes[-1].end], last_number=False) if boxes else None
+    answer = _boxed_reference(problem, solution)
     if answer is None:
         raise ValueError(f"`solution` must have an answer in \\boxed{{}}; got {shown(solution[-60:])}")
     return _with_rest({"problem": problem, "expected_answer": answer, "solution": solution}, record)
+
+
+def _boxed_reference(problem: str, solution: str) -> str | None:
+    """Boxes that are joined by "and" or "or" are one list, unless they are alternatives: then the first one counts.
+
+    If the problem asks for a list, and the last box does not sum up the others, all boxes count.
+    """
+    if not (boxes := find_boxes(solution)):
+        return None
+    (first, *others), earlier = boxes[-1].contents, [part for box in boxes[:-1] for part in box.contents]
+    answer = extract_answer(solution[boxes[-1].start : boxes[-1].end], last_number=False)
+    is_same = partial(is_correct, problem=problem)
+    if _ASKS_LIST.search(problem):
+        is_summary = any(is_same(part, expected=item) for part in earlier for item in items(answer or ""))
+        return answer if is_summary or answer is None else ", ".join([*earlier, answer])
+    is_either = _OR.search(solution, boxes[-1].start, boxes[-1].end)
+    if others and (_ASKS_ONE.search(problem) or (is_either and all(is_same(first, expected=part) for part in others))):
+        return first
+    return answer
 
 
 def _svamp(record: ProblemRecord) -> ProblemFields:
