@@ -19,7 +19,7 @@ from quorum.models.transformers_engine import WIDTH
 from quorum.samples.write import atomic_folder, remove_folder, unfinished_folder
 from quorum.training.deepspeed_config import deepspeed_config, zero_stage
 from quorum.training.engine import Engine, PlainEngine
-from quorum.training.export import check_export, save_merged, save_model
+from quorum.training.export import check_export, probe_logprobs, save_merged, save_model
 from quorum.training.fake_engine import FakeEngine, meta_model
 from quorum.training.models import add_adapters, base_model
 from quorum.training.processes import Process
@@ -245,7 +245,7 @@ def export_weights(session: Session, folder: Path, *, card: ModelCard | None = N
     """Write the current weights as a model folder, and load it again. Every process must call this.
 
     Raises:
-        QuorumError: the folder cannot be loaded.
+        QuorumError: the folder cannot be loaded, or has another model.
     """
     recipe, dtype = session.recipe, DTYPES[session.settings.save_precision or "fp32"]
     has_adapters = recipe.lora is not None
@@ -257,10 +257,22 @@ def export_weights(session: Session, folder: Path, *, card: ModelCard | None = N
             else:
                 save_model(session.base, weights, session.tokenizer, part, dtype=dtype)
             del weights
-            check_export(part)
+            check_export(part, _probe(session), is_rounded=torch.bfloat16 in (dtype, session.dtype))
             if card is not None:
                 write_card(card, part)
     session.process.wait_for_all()
+
+
+def _probe(session: Session) -> torch.Tensor | None:
+    """What the model in training predicts. None under ZeRO-3, where one process cannot run it alone."""
+    if session.is_sharded:
+        return None
+    was_training = session.base.training
+    try:
+        with session.autocast():
+            return probe_logprobs(session.base.train(False), session.tokenizer)
+    finally:
+        session.base.train(was_training)
 
 
 def write_model(session: Session, state: TrainingState, card: ModelCard) -> None:
