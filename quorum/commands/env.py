@@ -125,7 +125,11 @@ def devices() -> tuple[Device, ...]:
         properties = torch.cuda.get_device_properties(index)
         memory = round(properties.total_memory / 2**30, 1)
         with torch.cuda.device(index):
-            found.append(Device(f"cuda:{index}", properties.name, memory, torch.cuda.is_bf16_supported()))
+            found.append(
+                Device(
+                    f"cuda:{index}", properties.name, memory, torch.cuda.is_bf16_supported(including_emulation=False)
+                )
+            )
     if torch.backends.mps.is_available():
         found.append(Device("mps", "Apple GPU", None, torch.backends.mps.is_macos_or_newer(14, 0)))
     return (*found, cpu())

@@ -314,11 +314,12 @@ def precision_of(name: str, asked: Precision | None, *, device: str | None = Non
 def scoring_precision(name: str, asked: Precision | None, *, device: str | None, output: Path) -> Precision | None:
     """Like `precision_of`, but a file that was begun in another default precision is finished in it."""
     precision = precision_of(name, asked, device=device)
-    if asked is not None or precision != "bf16":
+    if asked is not None or precision in (None, "fp32"):
         return precision
     from quorum.runs.shards import recorded_settings
 
-    return "fp32" if recorded_settings(output).get("precision") == "fp32" else precision
+    begun: Precision | None = recorded_settings(output).get("precision")
+    return begun if begun in ("fp32", "bf16") else precision
 
 
 def fits_twice(name: str) -> bool:

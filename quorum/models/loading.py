@@ -353,7 +353,9 @@ def load_model(
         check_writes(name)
         factory = language_model_class(config)
     if dtype == "auto" and torch_device.type == "cuda":
-        dtype = "fp16" if config.dtype == torch.float16 else "bf16"
+        dtype = "fp16" if config.dtype == torch.float16 else _half_precision()
+    if torch_device.type == "cuda":  # cuDNN plans its attention anew for each shape, and each decoding step has another
+        torch.backends.cuda.enable_cudnn_sdp(False)
     on_cpu = torch_device.type == "cpu"
     if dtype == "auto" and on_cpu:
         dtype = "bf16" if config.dtype == torch.bfloat16 and cpu_has_bf16() else "fp32"
@@ -425,9 +427,15 @@ def num_parameters(name: str) -> int:
 
 
 def evaluator_precision(device: str | None) -> Precision:
-    """The default precision of an evaluator: bf16 on a GPU, where a 7B model would take 28 GiB in fp32; else fp32."""
+    """The default precision of an evaluator: fp32, but half of that on a GPU, where a 7B model would take 28 GiB."""
     on_gpu = torch.cuda.is_available() if device is None else device.startswith("cuda")
-    return "bf16" if on_gpu else "fp32"
+    return _half_precision() if on_gpu else "fp32"
+
+
+def _half_precision() -> Precision:
+    """GPUs before Ampere, such as the T4, only emulate bf16."""
+    is_old = torch.cuda.device_count() > 0 and not torch.cuda.is_bf16_supported(including_emulation=False)
+    return "fp16" if is_old else "bf16"
 
 
 def _placed(model: Any, device: torch.device, name: str) -> Any:

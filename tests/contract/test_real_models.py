@@ -13,6 +13,7 @@ from quorum.errors import InputError
 from quorum.loading.models import load_evaluator
 from quorum.models import Request, SamplingParams
 from quorum.models.loading import load_model
+from quorum.models.local.token_trees import cost_of
 from quorum.models.prompts import DEFAULT_PROMPT, PromptEncoder
 from quorum.models.transformers_engine import TransformersEngine
 
@@ -103,3 +104,7 @@ def test_a_template_that_rejects_the_system_message(tokenizer: Any) -> None:
             PromptEncoder(tokenizer, chat=True).encode(request, GREEDY)
     finally:
         tokenizer.chat_template = own
+
+
+def test_rounding_in_bf16_does_not_turn_prefix_sharing_off() -> None:
+    assert cost_of(load_model(str(FOLDER), device="cpu", dtype="bf16").model).max_nodes > 0

@@ -20,6 +20,7 @@ from torch import Tensor
 
 from quorum.models.local.batches import logits_at, round_up
 from quorum.models.local.kv_cache import layer_configs
+from quorum.models.local.upcasting import Upcasting
 from quorum.models.prompts import TokenIds, shared_length
 
 IntArray = npt.NDArray[np.int64]
@@ -290,8 +291,18 @@ def _longest_row(model: Any) -> int:
     return min([MAX_NODES, *(limit for limit in limits if limit)])
 
 
-@torch.no_grad()
 def _can_merge(model: Any, cost: Cost) -> bool:
+    """Rounding alone can fail the trial in half precision, so it is then repeated in fp32, except under ZeRO-3."""
+    if _passes_trial(model, cost, model.dtype):
+        return True
+    if model.dtype in _PROBE_TOLERANCE or hasattr(next(model.parameters()), "ds_numel"):
+        return False
+    with Upcasting(), torch.autocast(model.device.type, enabled=False):
+        return _passes_trial(model, cost, torch.float32)
+
+
+@torch.no_grad()
+def _passes_trial(model: Any, cost: Cost, dtype: torch.dtype) -> bool:
     """Whether a small tree gives the same logits as separate rows."""
     vocab_size = model.config.get_text_config().vocab_size
     sequences = [tuple(token % vocab_size for token in sequence) for sequence in _PROBE]
@@ -300,7 +311,7 @@ def _can_merge(model: Any, cost: Cost) -> bool:
     model.eval()
     try:
         merged, separate = (
-            _logits_of(model, grow(sequences, cost=trial), np.arange(len(sequences)), ends)
+            _logits_of(model, grow(sequences, cost=trial), np.arange(len(sequences)), ends, dtype)
             for trial in (replace(NO_MERGING, max_nodes=cost.max_nodes), NO_MERGING)
         )
     except (RuntimeError, ValueError, TypeError, IndexError):  # the architecture rejects the mask or the positions
@@ -308,11 +319,13 @@ def _can_merge(model: Any, cost: Cost) -> bool:
     finally:
         model.train(was_training)
     spread = float(separate.float().std()) + 1e-9
-    return float((merged - separate).abs().max()) < _PROBE_TOLERANCE.get(model.dtype, 0.1) * spread
+    return float((merged - separate).abs().max()) < _PROBE_TOLERANCE.get(dtype, 0.1) * spread
 
 
-def _logits_of(model: Any, trees: Sequence[Tree], sequence_K: IntArray, place_K: IntArray) -> Tensor:
-    rows = to_rows(trees, device=model.device, dtype=model.dtype)
+def _logits_of(
+    model: Any, trees: Sequence[Tree], sequence_K: IntArray, place_K: IntArray, dtype: torch.dtype
+) -> Tensor:
+    rows = to_rows(trees, device=model.device, dtype=dtype)
     index_K = nodes_at(trees, sequence_K, place_K, width=rows.input_ids_RN.shape[1])
     index = torch.from_numpy(index_K).to(model.device)
     return logits_at(model, model.get_output_embeddings(), index, **rows.inputs(), use_cache=False)
