@@ -136,7 +136,7 @@ def _add_recipe_arguments(parser: argparse.ArgumentParser, trainer: str) -> None
     parser.add_argument(
         "--dry-run",
         action="store_true",
-        help="check data and model, and count steps, memory per GPU and disk space; needs neither weights nor a GPU",
+        help="check data and model, and estimate hours, memory per GPU and disk space; needs neither weights nor a GPU",
     )
     parser.add_argument(
         "--gpu-memory",
@@ -238,7 +238,7 @@ def _cluster(args: argparse.Namespace) -> contextlib.AbstractContextManager[None
 
 def _dry_run(args: argparse.Namespace, recipe: Any) -> int:
     """Print what each training needs. The exit code is 1 if one does not fit."""
-    from quorum.pipelines.dry_run import Training, total_disk, trainings
+    from quorum.pipelines.dry_run import Training, describe_hours, total_disk, trainings
     from quorum.runs.gpus import num_processes
     from quorum.training.disk import size_text
     from quorum.training.dry_run import describe, describe_fit, estimate
@@ -261,6 +261,7 @@ def _dry_run(args: argparse.Namespace, recipe: Any) -> int:
                     print(f"  {line}", flush=True)
     if args.trainer in PIPELINES:
         print(f"All stages together need {size_text(total_disk(recipe, estimates))} of disk, and room for the samples.")
+        print(describe_hours(recipe, estimates))
     return 0 if all_fit else 1
 
 

@@ -13,6 +13,7 @@ import quorum.evaluator.train
 import quorum.generator.ssft.train
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import read_card
+from quorum.pipelines.model_stages import SamplesSection
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
 from quorum.pipelines.self_training.train import with_chat
 from quorum.pipelines.sequential.recipe import SequentialRecipe
@@ -24,6 +25,8 @@ from quorum.training.models import model_source
 NUM_STEPS = 4  # that the made-up samples fill
 MIN_PROBLEMS = 8
 NUM_SEQUENTIAL = 4  # trainings: generator, evaluator, sequence and control
+# Assumed for one GPU: 5,000 tokens a second from 1.5B weights. Small models are limited by the time of a step instead.
+SAMPLED_WEIGHTS_PER_S, MAX_SAMPLED_TOKENS_PER_S = 7.5e12, 10_000
 WORDS = " and so on"
 
 
@@ -84,6 +87,35 @@ def total_disk(recipe: SequentialRecipe | SelfTrainingRecipe, estimates: Sequenc
     num_trainings = NUM_SEQUENTIAL if isinstance(recipe, SequentialRecipe) else recipe.rounds + bool(recipe.supervised)
     disks = [each.disk for each in estimates]
     return max(disk.total for disk in disks) + (num_trainings - 1) * max(disk.model for disk in disks)
+
+
+def describe_hours(recipe: SequentialRecipe | SelfTrainingRecipe, estimates: Sequence[TrainingEstimate]) -> str:
+    """The time of a whole pipeline, with the assumptions behind it."""
+    first, last = estimates[0], estimates[-1]
+    if isinstance(recipe, SequentialRecipe):
+        training_h = first.hours + last.hours + 2 * replace(first, num_steps=recipe.again.max_steps).hours
+        max_tokens = _max_tokens(recipe.samples, recipe.validation_samples) + 3 * _max_tokens(recipe.test)
+    else:
+        training_h = bool(recipe.supervised) * first.hours + recipe.rounds * last.hours
+        num_problems = _num_problems(recipe.problems, recipe.problems_per_round)
+        per_round = num_problems * recipe.sampling.num_samples * recipe.sampling.max_tokens
+        max_tokens = math.ceil(recipe.rounds / recipe.sample_every) * per_round + 2 * _max_tokens(recipe.transfer)
+        max_tokens += (recipe.rounds + 1) * _max_tokens(recipe.validation, recipe.test, recipe.seen)
+    tokens_per_s = min(SAMPLED_WEIGHTS_PER_S / first.session.num_parameters, MAX_SAMPLED_TOKENS_PER_S)
+    sampling_h = max_tokens / 4 / (tokens_per_s * first.session.process.num_ranks) / 3600
+    return (
+        f"They take roughly {training_h + sampling_h:,.1f} hours: {training_h:,.1f} to train, and {sampling_h:,.1f} to "
+        f"sample, if a sample takes a quarter of max_tokens and a GPU writes {tokens_per_s:,.0f} tokens/s. These "
+        "speeds are assumed, not measured."
+    )
+
+
+def _max_tokens(*sections: SamplesSection | None) -> int:
+    return sum(_num_problems(one.problems, one.limit) * one.num_samples * one.max_tokens for one in sections if one)
+
+
+def _num_problems(path: Path, limit: int | None) -> int:
+    return sum(1 for _ in itertools.islice(read_problems([path]), limit))
 
 
 @dataclass(frozen=True)

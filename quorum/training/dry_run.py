@@ -30,6 +30,7 @@ from quorum.training.steps import ENOUGH_BUSY, FILLER_TOKENS, MORE_WORK, Trainin
 USABLE_SHARE, CONTEXT_GIB = 0.9, 1.0  # the rest of a card goes to fragmentation, workspaces and CUDA itself
 MAX_PLANNED = 200  # steps whose passes are planned
 SMALL_MICRO_TOKENS = 1024
+GPU_FLOPS = 80e12  # assumed: about half of the peak of an RTX 4090 in bf16
 
 MakeJob = Callable[[Any, RunFolder, Process], TrainingJob]
 """A trainer's function `job`."""
@@ -43,6 +44,7 @@ class TrainingEstimate:
         num_busy: the mean number of GPUs that have work in a step.
         real_share: the share of the computed tokens that are not padding.
         largest: rows and width of the pass that decides the memory.
+        step_tokens: the mean number of computed tokens in a step.
     """
 
     session: Session
@@ -51,6 +53,17 @@ class TrainingEstimate:
     real_share: float
     largest: tuple[int, int]
     memory: Memory
+    step_tokens: float = 0.0
+
+    @property
+    def tokens_per_s(self) -> float:
+        """Of one GPU. Each pass over the weights takes two operations per weight and token."""
+        num_passes = 2 + (self.session.recipe.lora is None) + bool(self.session.settings.gradient_checkpointing)
+        return GPU_FLOPS / (2 * num_passes * self.session.num_parameters)
+
+    @property
+    def hours(self) -> float:
+        return self.num_steps * self.step_tokens / (self.tokens_per_s * self.num_busy) / 3600
 
     @property
     def disk(self) -> DiskSpace:
@@ -93,6 +106,7 @@ def estimate(make_job: MakeJob, recipe: TrainingRecipe, *, num_gpus: int) -> Tra
         real_share=sum(sum(rows) for i in spread for rows in units[i]) / computed,
         largest=largest,
         memory=memory,
+        step_tokens=computed / len(spread),
     )
 
 
@@ -122,6 +136,8 @@ def describe(needs: TrainingEstimate) -> list[str]:
         f"steps           {needs.num_steps:,}",
         f"GPUs with work  {needs.num_busy:.1f} of {num_gpus}{idle}",
         f"real tokens     {needs.real_share:.1%}; the largest pass has {needs.largest[0]:,} x {needs.largest[1]:,}",
+        f"hours           {needs.hours:,.1f} without sampling and validation, if a GPU sustains {GPU_FLOPS / 1e12:.0f} "
+        f"TFLOPS ({needs.tokens_per_s:,.0f} tokens/s)",
         f"memory per GPU  {memory.total / GIB:.1f} GiB: {shares}",
         f"disk            {size_text(needs.disk.total)}, of which the model is {size_text(needs.disk.model)}",
     ]

@@ -85,6 +85,7 @@ def test_a_dry_run_names_settings_that_fit(tmp_path: Path, capsys: pytest.Captur
     assert main([*command, "--gpu-memory", "16", "-o", str(tmp_path / "run")]) == 1
     output = capsys.readouterr().out
     assert "steps           2\n  GPUs with work  4.0 of 8. Make the steps larger" in output
+    assert "without sampling and validation, if a GPU sustains 80 TFLOPS" in output
     assert "It does not fit into 16 GB" in output
     advice = shlex.split(output.splitlines()[-1].partition("with: ")[2])
     assert advice[:2] == ["--set", "run.precision=bf16"]
