@@ -1,7 +1,7 @@
 VENV := .venv
 STAMP := $(VENV)/.installed
 
-.PHONY: demo serve test test-data test-end-to-end test-gpu install bench results reproduce reproduce-self clean
+.PHONY: demo serve test test-data test-end-to-end test-gpu install docs bench results reproduce reproduce-self clean
 demo: $(VENV)/.extra-serve  ## report on sample data, and try the server
 	@$(VENV)/bin/quorum demo
 
@@ -21,6 +21,12 @@ test-gpu: $(STAMP)  ## check memory and the papers' recipes on one GPU, and writ
 	$(VENV)/bin/python -m lab.gpu_check
 
 install: $(STAMP)  ## install everything into .venv
+
+docs: $(VENV)/.docs  ## build the manual as a site in build/site; a broken link fails
+	rm -rf build/pages && mkdir -p build/pages
+	cp -R *.md LICENSE docs examples build/pages
+	$(VENV)/bin/zensical build --clean --strict
+	@echo "to read it: python3 -m http.server --bind 127.0.0.1 --directory build/site 8080"
 
 bench: $(STAMP)  ## compare speed with other tools, and write the table in docs/benchmarks.md
 	$(VENV)/bin/python -m lab.benchmarks
@@ -47,6 +53,11 @@ $(VENV)/.extra-%: pyproject.toml setup.py constraints.txt
 	@echo "installing the extra $* into $(VENV)"
 	@scripts/make-venv $(VENV)
 	@$(VENV)/bin/pip install --quiet --disable-pip-version-check --constraint constraints.txt --editable '.[$*]'
+	@touch $@
+
+$(VENV)/.docs: constraints.txt
+	@scripts/make-venv $(VENV)
+	$(VENV)/bin/pip install --quiet --constraint constraints.txt zensical
 	@touch $@
 
 # PyTorch first, because DeepSpeed is built against it. With a GPU, its build would ask for the CUDA toolkit.

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from quorum.api.reports import compare as compare
     from quorum.api.reports import report as report
     from quorum.api.rerankers import train_reranker as train_reranker
+    from quorum.api.serving import serve as serve
     from quorum.api.solving import SolvedProblem as SolvedProblem
     from quorum.api.solving import Solver as Solver
     from quorum.api.solving import solve as solve
@@ -32,6 +33,7 @@ else:
         **dict.fromkeys(("SampleComparison", "SampleReport", "compare", "report"), "quorum.api.reports"),
         "train_reranker": "quorum.api.rerankers",
         **dict.fromkeys(("SolvedProblem", "Solver", "solve"), "quorum.api.solving"),
+        "serve": "quorum.api.serving",
         "Grade": "quorum.answers",
         **dict.fromkeys(("InputError", "QuorumError"), "quorum.errors"),
     }

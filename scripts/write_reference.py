@@ -1,14 +1,16 @@
-"""Write the reference pages in docs/ from `--help`, the OpenAPI document and the descriptions of settings.
+"""Write the reference pages in docs/ from `--help`, the OpenAPI document, docstrings and the settings.
 
     python scripts/write_reference.py
 
-A page marks a place with `<!-- generated: WHAT -->` and `<!-- end of generated -->`. WHAT is `commands`, `routes`, or
+A page marks a place with `<!-- generated: WHAT -->` and `<!-- end of generated -->`. WHAT is a key of WRITERS, or
 the class of some settings.
 """
 
 import argparse
+import inspect
 import json
 import re
+import textwrap
 from collections.abc import Iterator
 from dataclasses import is_dataclass
 from importlib import import_module
@@ -18,14 +20,31 @@ from typing import Any, get_args
 from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 
+import quorum
+from quorum.api.sample_data import SampleOptions
 from quorum.cli import COMMANDS
+from quorum.loading.solving import resolved_options
 from quorum.server.app import create_app
 from quorum.server.engine import Models
-from quorum.server.settings import ServeSettings
+from quorum.server.routes.chat.request import ChatRequest
+from quorum.server.routes.solve import SolveRequest
+from quorum.server.settings import SETTINGS, ServeSettings
+from quorum.solving.options import OPTIONS, SolverOptions
 from quorum.training.settings import TrainingRecipe
 
 PAGES = sorted((Path(__file__).parents[1] / "docs").glob("*.md"))
 PLACE = re.compile(r"(<!-- generated: ([\w.]+) -->\n).*?(<!-- end of generated -->)", re.DOTALL)
+COMBINED = (
+    ("method", "aggregate"),
+    ("method", "refine"),
+    ("stop", "race"),
+    ("stop", "lossless"),
+    ("stop", "anytime:0.05"),
+    ("scoring", "exact"),
+    ("scoring", "lazy"),
+    ("strategy", "rr.all"),
+    ("max_risk", 0.1),
+)
 
 
 def with_reference(page: str) -> str:
@@ -37,7 +56,7 @@ def with_reference(page: str) -> str:
         if module:
             lines = [*head("setting, with its default"), *rows(getattr(import_module(module), name), "", listed)]
         else:
-            lines = list({"commands": commands, "routes": routes}[name]())
+            lines = list(WRITERS[name]())
         return place[1] + "".join(f"{line}\n" for line in lines) + place[3]
 
     return PLACE.sub(fill, page)
@@ -52,14 +71,19 @@ def row(name: str, text: str) -> str:
 
 
 def commands() -> Iterator[str]:
-    described: set[tuple[str, str]] = set()
-    for name, (module, text) in COMMANDS.items():
-        parser = argparse.ArgumentParser(add_help=False, description=f"{text[0].upper()}{text[1:]}.")
-        import_module(f"quorum.commands.{module}").add_arguments(parser)
-        yield from command(name, parser, described)
+    described: dict[str, str] = {}  # the latest help of each option, which "as above" refers to
+    for name in COMMANDS:
+        yield from command(name, parser_of(name), described)
 
 
-def command(name: str, parser: argparse.ArgumentParser, described: set[tuple[str, str]]) -> Iterator[str]:
+def parser_of(name: str) -> argparse.ArgumentParser:
+    module, text = COMMANDS[name]
+    parser = argparse.ArgumentParser(add_help=False, description=f"{text[0].upper()}{text[1:]}.")
+    import_module(f"quorum.commands.{module}").add_arguments(parser)
+    return parser
+
+
+def command(name: str, parser: argparse.ArgumentParser, described: dict[str, str]) -> Iterator[str]:
     if subcommands := next((a.choices for a in parser._actions if isinstance(a, argparse._SubParsersAction)), None):
         for word, subparser in subcommands.items():
             yield from command(f"{name} {word}", subparser, described)
@@ -67,10 +91,10 @@ def command(name: str, parser: argparse.ArgumentParser, described: set[tuple[str
     actions = [a for a in parser._actions if a.help != argparse.SUPPRESS and a.dest != "help"]
     options = [(usage(action), (action.help or "").replace("%%", "%")) for action in actions]
     yield from (f"## {name}", "", str(parser.description), "")
-    if new := [row(f"`{flag}`", text) for flag, text in options if (flag, text) not in described]:
+    if new := [row(f"`{flag}`", text) for flag, text in options if described.get(flag) != text]:
         yield from (*head("option"), *new, "")
-    if shared := [f"`{flag.split()[0]}`" for flag, text in options if (flag, text) in described]:
-        yield from (f"As above: {', '.join(shared)}.", "")
+    if shared := [f"`{flag.split()[0]}`" for flag, text in options if described.get(flag) == text]:
+        yield from (f"As last described above: {', '.join(shared)}.", "")
     described.update(options)
 
 
@@ -135,6 +159,57 @@ def classes(annotation: Any) -> list[type]:
         return [annotation]
     return [part for inner in get_args(annotation) for part in classes(inner)]
 
+
+def options() -> Iterator[str]:
+    flags = {name: parser_of(name)._option_string_actions for name in ("solve", "serve", "sample", "rerank")}
+    yield from ("| option | flag of | setting of the server | in `/solve` | in a chat |", "| --- " * 5 + "|")
+    for name in OPTIONS:
+        spellings = {f"--{no}{name.replace('_', '-')}" for no in ("", "no-")}
+        takers = ", ".join(command for command, known in flags.items() if spellings & known.keys())
+        fields = ((SolveRequest, name), (ChatRequest, "stop_rule" if name == "stop" else name))
+        requests = (f"`{field}`" if field in request.model_fields else "" for request, field in fields)
+        yield f"| `{name}` | {takers} | `{SETTINGS[name]}` | {' | '.join(requests)} |"
+
+
+def combinations() -> Iterator[str]:
+    """Each pair of options is put to the check that all routes share."""
+    flags = {pair: f"`--{pair[0].replace('_', '-')} {pair[1]}`" for pair in COMBINED}
+    yield from ("| option | works with | is refused with |", "| --- | --- | --- |")
+    for first in COMBINED:
+        accepted = {flags[other]: is_accepted(dict([first, other])) for other in COMBINED if other[0] != first[0]}
+        cells = (", ".join(flag for flag in accepted if accepted[flag] == wanted) for wanted in (True, False))
+        yield f"| {flags[first]} | {' | '.join(cells)} |"
+
+
+def is_accepted(values: dict[str, Any]) -> bool:
+    try:
+        resolved_options("embedded", None, SolverOptions(**values))
+    except quorum.InputError:
+        return False
+    return True
+
+
+def python() -> Iterator[str]:
+    for name in sorted(vars(quorum)["__all__"], key=lambda name: (name[0].isupper(), name)):
+        value = getattr(quorum, name)
+        yield from (f"## quorum.{name}", "", *described_value(value))
+        for member, method in vars(value).items() if inspect.isclass(value) else ():
+            if not member.startswith("_") and (inspect.isfunction(method) or isinstance(method, property)):
+                yield from (f"### {name}.{member}", "", *described_value(method))
+    yield from ("## SampleOptions", "", *described_value(SampleOptions))
+
+
+def described_value(value: Any) -> Iterator[str]:
+    """The signature as the source has it, and the docstring with its sections as lists."""
+    if inspect.isfunction(value):
+        signature = re.findall(r"(?ms)^(?:async )?def .*?\) -> .*?(?=:$)", textwrap.dedent(inspect.getsource(value)))[0]
+        yield from ("```py", signature, "```", "")
+    text = re.sub(r"\n {8}", " ", inspect.cleandoc(value.__doc__ or ""))
+    text = re.sub(r"(?m)^ {4}([\w, ]+): ", r"- `\1`: ", re.sub(r"(?m)^([A-Z]\w+):$", r"**\1**\n", text))
+    yield from (re.sub(r"(?m)^ {4}", "", text), "") if text else ()
+
+
+WRITERS = {writer.__name__: writer for writer in (commands, routes, options, combinations, python)}
 
 if __name__ == "__main__":
     for path in PAGES:

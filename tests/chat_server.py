@@ -129,10 +129,14 @@ def _deltas(message: dict[str, Any]) -> Iterator[dict[str, Any]]:
         yield {"tool_calls": [{"index": index, "function": {"arguments": arguments[3:]}}]}
 
 
-@contextlib.contextmanager
-def serving(*arguments: str) -> Iterator[str]:
+def serving(*arguments: str):
     """The URL of `quorum serve` with these arguments, while the block runs. It keeps no history."""
-    command = [sys.executable, "-m", "quorum", "serve", "--port", "0", "--set", "history.enabled=false", *arguments]
+    return started(sys.executable, "-m", "quorum", "serve", "--port", "0", "--set", "history.enabled=false", *arguments)
+
+
+@contextlib.contextmanager
+def started(*command: str) -> Iterator[str]:
+    """The URL of the server that a command starts, while the block runs."""
     with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as server:
         assert server.stderr is not None
         reader = threading.Thread(target=server.stderr.read)  # a full pipe would block the server

@@ -19,7 +19,7 @@ class NamedModels:
     """Loads the models of a `quorum.Solver` with the same arguments."""
 
     generator: str
-    evaluator: str | None
+    evaluator: str | Evaluator | None
     options: SolverOptions = field(default_factory=SolverOptions)
 
     @property

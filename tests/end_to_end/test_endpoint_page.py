@@ -1,4 +1,4 @@
-"""The commands of docs/endpoint.md, with a model that is a server of recorded samples."""
+"""The commands for a cheaper endpoint in docs/planning.md, with a model that is a server of recorded samples."""
 
 import json
 import re
@@ -14,7 +14,7 @@ import yaml
 from lab.studies.recorded_server import RecordedServer
 from quorum.cli import main
 
-PAGE = Path(__file__).parents[2] / "docs" / "endpoint.md"
+PAGE = Path(__file__).parents[2] / "docs" / "planning.md"
 URL = "http://127.0.0.1:8001/v1"
 
 

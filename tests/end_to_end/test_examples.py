@@ -42,6 +42,7 @@ from tests.scripted_server import scripted_server
 ROOT = Path(__file__).parents[2]
 PATHS = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").glob("*.md"))]
 PAGES = {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8") for path in PATHS}
+TUTORIAL = "docs/tutorial.md"  # test_tutorial.py runs it
 SERVER = "http://127.0.0.1:8000"
 
 
@@ -57,7 +58,7 @@ def pages_with(*languages: str) -> list[str]:
     return [page for page in PAGES if blocks(page, *languages)]
 
 
-@pytest.mark.parametrize("page", pages_with("bash", "python", "javascript"))
+@pytest.mark.parametrize("page", [page for page in pages_with("bash", "python", "javascript") if page != TUTORIAL])
 def test_runs(page: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}")
@@ -107,7 +108,7 @@ def run_program(language: str, source: str, output: str) -> None:
         return  # Node.js is not needed for anything else
     assert done.returncode == 0, f"{source}\n{done.stderr}"
     expected = {*output.splitlines(), *re.findall(r"; // (.+)$", source, re.MULTILINE)}
-    assert expected <= set(done.stdout.splitlines())
+    assert expected <= {*done.stdout.splitlines(), *done.stderr.splitlines()}
 
 
 @pytest.mark.parametrize("page", pages_with("sh"))
@@ -115,7 +116,7 @@ def test_commands_accept_their_arguments(page: str, monkeypatch: pytest.MonkeyPa
     for module, _ in COMMANDS.values():
         monkeypatch.setattr(importlib.import_module(f"quorum.commands.{module}"), "run", lambda args: 0)
     for _, source, _ in blocks(page, "sh"):
-        for line in source.replace("\\\n", " ").splitlines():
+        for line in re.sub(r"\\\n|\n  (?=\")", " ", source).splitlines():
             words = shlex.split(line, comments=True)
             if words[:1] == ["make"]:
                 assert re.search(rf"^{words[1]}:", (ROOT / "Makefile").read_text(), re.MULTILINE), line

@@ -61,11 +61,12 @@ def test_tables_are_complete(page: str, names: dict[str, object]) -> None:
 def test_the_start_page_lists_every_page() -> None:
     start = (DOCS / "README.md").read_text(encoding="utf-8")
     assert [page.name for page in DOCS.glob("*.md") if page.name != "README.md" and f"({page.name})" not in start] == []
+    assert [page.name for page in DOCS.glob("*.md") if f"/{page.name}" not in (ROOT / "mkdocs.yml").read_text()] == []
 
 
 def test_the_reference_is_current() -> None:
     with_reference = runpy.run_path(str(ROOT / "scripts" / "write_reference.py"))["with_reference"]
-    pages = {name: (DOCS / name).read_text(encoding="utf-8") for name in ("commands.md", "http.md", "settings.md")}
+    pages = {page.name: page.read_text(encoding="utf-8") for page in DOCS.glob("*.md")}
     assert all(page == with_reference(page) for page in pages.values()), "run python scripts/write_reference.py"
     assert all(f"`{name}" in pages["settings.md"] for name in SsftRecipe.model_fields)
     assert "| None |" not in pages["settings.md"]

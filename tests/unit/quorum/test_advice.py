@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from quorum import installation
+from quorum.api.serving import _port
 from quorum.cli import main
 from quorum.commands import serve
 from quorum.errors import InputError, explanation
@@ -87,10 +88,10 @@ def test_released_abbreviations_keep_their_meaning(monkeypatch, capsys):
 
 
 def test_serve_leaves_its_port_to_a_local_model_server():
-    assert serve._port(load_settings(None, {}, ["generator=http://localhost:8000/v1"])) == 8001
-    assert serve._port(load_settings(None, {}, ["generator=http://gpu-1:8000"])) == 8000
+    assert _port(load_settings(None, {}, ["generator=http://localhost:8000/v1"])) == 8001
+    assert _port(load_settings(None, {}, ["generator=http://gpu-1:8000"])) == 8000
     with pytest.raises(InputError, match="Use --port 8001"):
-        serve._port(load_settings(None, {}, ["generator=http://127.0.0.1:8000", "port=8000"]))
+        _port(load_settings(None, {}, ["generator=http://127.0.0.1:8000", "port=8000"]))
 
 
 @pytest.mark.parametrize(("kind", "inside"), [("generator", "model"), ("generator",) * 2, ("evaluator",) * 2])

@@ -1,0 +1,92 @@
+"""Start the server."""
+
+import itertools
+import json
+import os
+import re
+import sys
+from typing import Any
+
+from quorum.errors import InputError, explained_imports
+from quorum.loading.local import LOCAL_TIMEOUT_S, is_local
+from quorum.loading.models import model_folder
+from quorum.loading.solving import resolved_options
+from quorum.models import Evaluator
+from quorum.models.remote.api_keys import with_own_keys
+from quorum.server.settings import ServeSettings, load_settings
+from quorum.solving.options import SolverOptions
+
+_LOCAL_PORT = re.compile(r"(?://|@)(?:127\.0\.0\.1|0\.0\.0\.0|localhost|\[::1?\]):(\d+)")
+
+
+def serve(*, evaluator: str | Evaluator | None = None, **settings: Any) -> None:
+    """Serve like `quorum serve`, until the process is stopped. Call it under `if __name__ == "__main__":`.
+
+    Args:
+        evaluator: a name, or your own object. The server copies it to another process, so its class must stand at the
+            top level of a file.
+        settings: those of the server, such as `generator="local"` and `port=8080`.
+
+    Raises:
+        InputError: a setting is wrong, the port is taken, or the models cannot be loaded.
+    """
+    if isinstance(evaluator, str | os.PathLike):
+        settings, evaluator = {**settings, "evaluator": evaluator}, None
+    elif evaluator is not None:
+        _check_own(evaluator)
+    overrides = [f"{name}={json.dumps(value, default=str)}" for name, value in settings.items()]
+    run_server(load_settings(None, os.environ, overrides), evaluator)
+
+
+def _check_own(evaluator: object) -> None:
+    kind = type(evaluator)
+    if isinstance(evaluator, type) or not all(hasattr(evaluator, name) for name in ("name", "num_tokens", "score")):
+        raise InputError("the evaluator must be a name, or an instance with `name`, `num_tokens` and `score`.")
+    if "<locals>" in kind.__qualname__ or not os.path.isfile(getattr(sys.modules.get(kind.__module__), "__file__", "")):
+        raise InputError(f"the server's processes cannot import {kind.__name__}. Define it at the top level of a file.")
+
+
+@explained_imports()
+def run_server(settings: ServeSettings, own_evaluator: Evaluator | None = None) -> None:
+    """Check the models, and serve until the process is stopped."""
+    from quorum.loading.serving import NamedModels
+    from quorum.server import app
+    from quorum.server.history.store import SolveHistory
+
+    generator, name = with_own_keys(settings.generator, settings.evaluator)
+    assert generator is not None
+    evaluator = name if own_evaluator is None else own_evaluator
+    model_folder(generator, "generator")  # fail before the server starts
+    options = resolved_options(generator, evaluator, SolverOptions.from_dict(settings.solver_options()))
+    models = NamedModels(generator, evaluator, options)
+    if models.named_evaluator is not None:
+        model_folder(models.named_evaluator, "evaluator")
+    settings = _with_local(settings.model_copy(update={"default_n": options.n, "default_stop": options.stop}))
+    settings = settings.model_copy(update={"port": _port(settings)})
+    history = SolveHistory.open(settings.history) if settings.history.enabled else None
+    app.serve(app.create_app(settings, models, preload=models.modules, history=history), settings)
+
+
+def _with_local(settings: ServeSettings) -> ServeSettings:
+    """If a model is `local`, download it, and give requests more time."""
+    if not (is_local(settings.generator) or is_local(settings.evaluator)):
+        return settings
+    from quorum.models.llama_engine import prepare
+
+    prepare()
+    return settings.model_copy(
+        update={} if "timeout_s" in settings.model_fields_set else {"timeout_s": LOCAL_TIMEOUT_S}
+    )
+
+
+def _port(settings: ServeSettings) -> int:
+    """The port to listen on. vLLM has the same default as Quorum, so the default gives way to a local model server.
+
+    Raises:
+        InputError: the user has chosen the port of a model server.
+    """
+    taken = {int(port) for port in _LOCAL_PORT.findall(f"{settings.generator} {settings.evaluator}")}
+    free = next(port for port in itertools.count(settings.port) if port not in taken)
+    if free != settings.port and "port" in settings.model_fields_set:
+        raise InputError(f"port {settings.port} belongs to the model's server. Use --port {free}.")
+    return free
