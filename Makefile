@@ -28,7 +28,7 @@ docs: $(VENV)/.docs  ## build the manual as a site in build/site; a broken link 
 	$(VENV)/bin/zensical build --clean --strict
 	@echo "to read it: python3 -m http.server --bind 127.0.0.1 --directory build/site 8080"
 
-bench: $(STAMP)  ## compare speed with other tools, and write the table in docs/benchmarks.md
+bench: $(VENV)/.other-projects  ## compare speed with other tools, and write the table in docs/benchmarks.md
 	$(VENV)/bin/python -m lab.benchmarks
 
 results: $(STAMP)  ## download public samples, and print the tables about them in docs/results.md

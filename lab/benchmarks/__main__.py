@@ -33,6 +33,8 @@ BENCHMARKS = (  # the ends of their commands
     "engines --untrained --problems 2",
     "scoring",
     "self_sampling",
+    "trl ssft",
+    "trl evaluator",
     "server",
     "streams",
     "overload",

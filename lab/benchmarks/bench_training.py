@@ -6,11 +6,9 @@
     python -m lab.benchmarks.bench_training trl
 
 `real` and `trl` train a small model in fp32 on the CPU, with gradient checkpointing. TRL needs `pip install trl`.
-Times are processor time.
 """
 
 import gc
-import itertools
 import json
 import tempfile
 import time
@@ -21,7 +19,7 @@ from typing import Any
 
 import torch
 
-from lab.benchmarks.timing import options, print_ratio
+from lab.benchmarks.timing import options
 from lab.benchmarks.training_jobs import JOBS, WORD, write_shape
 from quorum.config import check_recipe
 from quorum.generator.ssft.recipe import SsftRecipe
@@ -32,8 +30,6 @@ from quorum.training.dry_run import estimate
 from quorum.training.fake_tensors import TensorCounter
 from quorum.training.processes import this_process
 from quorum.training.run_folder import RunFolder
-
-NUM_TIMED = 2  # steps
 
 
 def main() -> None:
@@ -113,27 +109,18 @@ def check_count(recipe: SsftRecipe, folder: Path) -> None:
 
 
 def compare_with_trl(recipe: SsftRecipe, folder: Path) -> None:
-    step = own_step(recipe, folder)
-    our_bytes, our_s = peak_bytes(step), []
-    for _ in range(NUM_TIMED):
-        start = time.process_time()
-        step()
-        our_s.append(time.process_time() - start)
-    del step
-    their_bytes, their_s, num_tokens = trl_steps(recipe, folder)
-    for name, size, seconds in (("Quorum", our_bytes, our_s), ("TRL", their_bytes, their_s)):
-        print(f"{name:8}{size / GIB:6.2f} GiB{num_tokens * len(seconds) / sum(seconds):8.1f} tokens/s")
-    print_ratio("a step of fine-tuning", "TRL's SFTTrainer", our_s, their_s)
+    ours = peak_bytes(own_step(recipe, folder))
+    print(f"Quorum {ours / GIB:.2f} GiB, TRL {trl_peak_bytes(recipe, folder) / GIB:.2f} GiB")
 
 
-def trl_steps(recipe: SsftRecipe, folder: Path) -> tuple[int, list[float], int]:
-    """The peak of TRL's second step, the seconds of the later ones, and the tokens of a step."""
+def trl_peak_bytes(recipe: SsftRecipe, folder: Path) -> int:
+    """The peak of TRL's second step."""
     from datasets import Dataset
     from transformers import TrainerCallback
     from trl.trainer.sft_config import SFTConfig
     from trl.trainer.sft_trainer import SFTTrainer
 
-    counter, marks = TensorCounter(), list[float]()
+    counter = TensorCounter()
 
     class Measure(TrainerCallback):
         def on_step_end(self, args: Any, state: Any, control: Any, **_: Any) -> None:
@@ -141,15 +128,13 @@ def trl_steps(recipe: SsftRecipe, folder: Path) -> tuple[int, list[float], int]:
                 gc.collect()
                 counter.__enter__()  # type: ignore[no-untyped-call]
                 count_existing()
-                return
-            if state.global_step == 2:
+            else:
                 counter.__exit__(None, None, None)  # type: ignore[no-untyped-call]
-            marks.append(time.process_time())
 
     rows = [json.loads(line) for line in recipe.data[0].path.read_bytes().splitlines()]
     config = SFTConfig(
         output_dir=str(folder / "trl"),
-        max_steps=2 + NUM_TIMED,
+        max_steps=2,
         per_device_train_batch_size=len(rows),
         max_length=None,
         gradient_checkpointing=True,
@@ -169,9 +154,7 @@ def trl_steps(recipe: SsftRecipe, folder: Path) -> tuple[int, list[float], int]:
             callbacks=[Measure()],
         )
         trainer.train()
-    tokenized: Any = trainer.train_dataset
-    num_tokens = sum(len(row["input_ids"]) for row in tokenized)
-    return counter.peak, [end - start for start, end in itertools.pairwise(marks)], num_tokens
+    return int(counter.peak)
 
 
 if __name__ == "__main__":

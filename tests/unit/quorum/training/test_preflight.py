@@ -46,7 +46,7 @@ def test_a_small_disk_is_refused(make, tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("late", ["training.session.check_export", "generator.ssft.train.pass_rate"])
 def test_what_would_fail_at_the_end_fails_before_the_first_step(late, make, tmp_path, monkeypatch):
-    def fail(*_):
+    def fail(*_, **__):
         raise QuorumError("broken")
 
     monkeypatch.setattr(f"quorum.{late}", fail)
