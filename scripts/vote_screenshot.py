@@ -1,6 +1,6 @@
 """Ask a running server's page one question, and take a screenshot of the vote, for the README.
 
-    quorum serve --generator local --stop none
+    quorum serve --generator local --stop none --n 4
     python scripts/vote_screenshot.py http://127.0.0.1:8000 docs/images/vote.png
 
 Needs Chromium and the Python package playwright.
@@ -12,7 +12,7 @@ from pathlib import Path
 
 from playwright.sync_api import sync_playwright
 
-QUESTION = "How many three-digit numbers have digits that add up to 5?"
+QUESTION = "What is 487 * 296?"
 WIDTH, MAX_WAIT_MS = 1280, 3_600_000
 
 

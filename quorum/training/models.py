@@ -59,7 +59,8 @@ def train_bpe(texts: Iterable[str], vocab_size: int) -> PreTrainedTokenizerBase:
     for label in LABELS:
         if len(tokenizer.encode(label).ids) != 1:
             raise InputError(
-                f"tokenizer.vocab_size: {vocab_size} is too small for the label {label!r} to be one token. Increase it."
+                f"tokenizer.vocab_size: {vocab_size} is too small for the label {label!r} to be one token. "
+                "Increase it; 2048 is usually enough."
             )
     return PreTrainedTokenizerFast(  # type: ignore[no-untyped-call]
         tokenizer_object=tokenizer, pad_token=PAD, eos_token=EOS

@@ -1,10 +1,10 @@
-"""Every command of the README runs, in order, in one empty folder.
+"""Every command of the README runs, in order, in a clone of the last commit.
 
 | command | what differs |
 | --- | --- |
-| `git clone`, `pip install` | they get this checkout's last commit; pip installs only that, into a folder |
-| `make` | it only says what it would do, since this test runs within `make test`'s installation |
-| the model `local` | the embedded models stand in, so the share of the votes may differ |
+| `pip install` | it installs only Quorum, into a folder |
+| `make` | `make demo` uses this test's installation; `make test`, which CI has run before, is only planned |
+| the model `local` | the embedded models stand in, so the response's scores are replayed |
 | `train` | a small pretrained model takes a few steps, as in `test_paper_recipes.py` |
 """
 
@@ -18,6 +18,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import httpx2 as httpx
 import pytest
 
 from lab.gpu_check.short_runs import train_command
@@ -41,15 +42,15 @@ def run(*words):
 class Reader:
     """Types the commands that need a model, a server or an installation."""
 
-    def __init__(self, servers, monkeypatch):
-        self.servers, self.monkeypatch, self.url, self.reply = servers, monkeypatch, None, None
+    def __init__(self, servers):
+        self.servers, self.url, self.reply = servers, None, None
 
     def type(self, command):
-        repository = f"file://localhost{ROOT.as_posix()}"  # older versions of pip need a host
-        command = command.replace("$URL", repository).replace("--generator local", "--generator embedded")
+        command = command.replace("--generator local", "--generator embedded")
         match shlex.split(command.replace(SERVER, str(self.url)), comments=True):
-            case ["cd", folder]:
-                self.monkeypatch.chdir(folder)
+            case ["make", "demo"]:
+                run("make", "demo", "VENV=../venv", "--old-file=../venv/.extra-serve")
+                assert Path("demo-report/report.html").is_file()
             case ["make", "serve"]:
                 self.type(run("make", "-sn", "serve").splitlines()[-1].removeprefix(".venv/bin/"))
             case ["make", target]:
@@ -69,6 +70,21 @@ class Reader:
                 self.reply = run(*words)
 
 
+def check_response(shown, reader):
+    """`/solve` has the answer and the fields that are shown, and the two scores lead to the other values."""
+    solved, (cluster,) = json.loads(reader.reply), shown.pop("clusters")
+    assert solved["answer"] == shown["answer"]
+    assert shown.keys() <= solved.keys()
+    assert cluster.keys() <= solved["clusters"][0].keys()
+    scores = (cluster["score_max"], cluster["score_sum"] - cluster["score_max"])
+    body = {
+        "candidates": [{"answer": cluster["answer"], "score": score} for score in scores],
+        "strategy": shown["strategy"],
+    }
+    replayed = httpx.post(f"{reader.url}/v1/rerank", json=body, timeout=None).json()
+    assert {name: replayed[name] for name in shown} == pytest.approx(shown, abs=0.005)
+
+
 def test_the_readme_runs_from_top_to_bottom(tmp_path, tmp_path_factory, monkeypatch):
     hub = tmp_path_factory.mktemp("hub")
     write_public_sets(hub)
@@ -79,12 +95,14 @@ def test_the_readme_runs_from_top_to_bottom(tmp_path, tmp_path_factory, monkeypa
     with contextlib.chdir(hub):
         for name, split in (("math", "train"), ("math500", "test")):
             run("quorum", "data", name, "--split", split, "-o", str(downloads / f"{name}-{split}.jsonl"))
-    monkeypatch.chdir(tmp_path)
+    (tmp_path / "venv").symlink_to(sys.prefix)
+    run("git", "clone", ROOT.as_uri(), str(tmp_path / "quorum"))
+    monkeypatch.chdir(tmp_path / "quorum")
     with contextlib.ExitStack() as servers:
-        reader = Reader(servers, monkeypatch)
+        reader = Reader(servers)
         for language, source, output in blocks("README.md", "sh", "bash", "python", "jsonc"):
             if language == "jsonc":
-                assert json.loads(source).items() <= (json.loads(reader.reply) | {"confidence": 1.0}).items()
+                check_response(json.loads(source), reader)
             elif language == "python":
                 run_python(source, {})
             elif language == "bash":
