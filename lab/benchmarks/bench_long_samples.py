@@ -47,7 +47,7 @@ COMMANDS = {
 
 
 def main() -> None:
-    args = options(__doc__, problems=200, chars=50_000, rounds=1)
+    args = options(__doc__, problems=200, chars=50_000, rounds=3)
     with tempfile.TemporaryDirectory() as folder:
         samples, shorter = Path(folder, "samples.jsonl"), Path(folder, "shorter.jsonl")
         with ProcessPoolExecutor(1) as pool:  # a command's peak memory would start at that of this process
