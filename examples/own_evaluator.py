@@ -1,7 +1,6 @@
 """Serve an evaluator of your own: python examples/own_evaluator.py [GENERATOR]"""
 
 import sys
-from collections.abc import Sequence
 
 import quorum
 
@@ -10,7 +9,7 @@ class WholeNumbers:
     name = "whole numbers"
     num_tokens = 0
 
-    def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
+    def score(self, problem: str, solutions: list[str]) -> list[float | None]:
         answers = [quorum.extract(solution) or "" for solution in solutions]
         counts = "how many" in problem.lower()
         return [0.1 if counts and not answer.isdigit() else 0.9 for answer in answers]
