@@ -1,5 +1,6 @@
 """`--generator local`: a small open model on llama.cpp, behind the client for servers. Needs the `local` extra."""
 
+import asyncio
 import json
 import shutil
 import sys
@@ -87,6 +88,8 @@ class _BudgetedDraw(ServerDraw):
     """A sample that starts once the cache has room for its whole length."""
 
     async def _send(self, server: ModelServer) -> tuple[Reply, Dialect]:
+        if not _server().is_running or _starting.locked():  # it has crashed since the sample was asked for
+            await asyncio.to_thread(running_server)
         request = self._request
         prompt = request.prompt if request.is_raw else json.dumps(request.api_messages or request.chat_messages)
         max_tokens = await server.token_limit(self._params) or sys.maxsize

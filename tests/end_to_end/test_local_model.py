@@ -174,8 +174,8 @@ def test_serves_text_as_it_arrives_survives_a_crash_and_leaves_no_process(offlin
             events = re.findall(r"^event: (\w+)", post(stream=True), re.MULTILINE)
             assert events.index("text") < events.index("candidate")
             (llama,) = llama_of(server)
-            llama.kill()
-            wait_until(lambda: psutil.Process(llama.pid).num_threads() == 1)  # the last one waits for its parent
+            llama.suspend()  # so that the next request is under way when it dies
+            threading.Timer(1, llama.kill).start()
             assert json.loads(post(seed=1, strategy="first"))["degraded"] is False
             (llama,) = llama_of(server)
         finally:
