@@ -427,7 +427,7 @@ def num_parameters(name: str) -> int:
 
 
 def evaluator_precision(device: str | None) -> Precision:
-    """The default precision of an evaluator: fp32, but half of that on a GPU, where a 7B model would take 28 GiB."""
+    """The default precision of an evaluator: fp32 on a CPU, and 16 bits on a GPU, so that a 7B model fits."""
     on_gpu = torch.cuda.is_available() if device is None else device.startswith("cuda")
     return _half_precision() if on_gpu else "fp32"
 

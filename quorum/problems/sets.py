@@ -68,6 +68,7 @@ ProblemRecord = Mapping[str, Any]
 ProblemFields = dict[str, Any]  # of a problem row, not validated yet
 
 _ASKS_LIST = re.compile(r"\bseparated by commas\b|\b(?:find|enter|list) all\b", re.IGNORECASE)
+_ASKS_TOTAL = re.compile(r"\b(?:how many|what is|sum|product|largest|smallest|average)\b", re.IGNORECASE)
 _ASKS_ONE = re.compile(r"\b(?:enter|give) only one\b|, not both\b", re.IGNORECASE)
 _OR = re.compile(r"\bor\b")
 _CALCULATOR = re.compile(r"<<[^<>]*>>")
@@ -125,14 +126,14 @@ def _math(record: ProblemRecord) -> ProblemFields:
 def _boxed_reference(problem: str, solution: str) -> str | None:
     """Boxes that are joined by "and" or "or" are one list, unless they are alternatives: then the first one counts.
 
-    If the problem asks for a list, and the last box does not sum up the others, all boxes count.
+    If the problem asks for a list, and the last box does not repeat the others, all boxes count.
     """
     if not (boxes := find_boxes(solution)):
         return None
     (first, *others), earlier = boxes[-1].contents, [part for box in boxes[:-1] for part in box.contents]
     answer = extract_answer(solution[boxes[-1].start : boxes[-1].end], last_number=False)
     is_same = partial(is_correct, problem=problem)
-    if _ASKS_LIST.search(problem):
+    if (asked := _ASKS_LIST.search(problem)) and not _ASKS_TOTAL.search(problem, asked.end()):
         is_summary = any(is_same(part, expected=item) for part in earlier for item in items(answer or ""))
         return answer if is_summary or answer is None else ", ".join([*earlier, answer])
     is_either = _OR.search(solution, boxes[-1].start, boxes[-1].end)
@@ -356,7 +357,9 @@ def _apps(record: ProblemRecord) -> ProblemFields:
         "problem": question,
         **present(solution=next(iter(_json(record, "solutions") or ()), None)),
         "tests": _script_tests(inputs, outputs) if name is None else _function_tests(name, inputs, outputs),
-        **present(entry_point=name, difficulty=record.get("difficulty"), url=record.get("url")),
+        **present(
+            entry_point=name, difficulty=record.get("difficulty"), url=record.get("url"), split=record.get("split")
+        ),
         "starter": _IMPORTS + starter,
     }
 

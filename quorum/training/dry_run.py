@@ -53,7 +53,7 @@ class TrainingEstimate:
     real_share: float
     largest: tuple[int, int]
     memory: Memory
-    step_tokens: float = 0.0
+    step_tokens: float
 
     @property
     def tokens_per_s(self) -> float:

@@ -114,7 +114,7 @@ def probe_logprobs(model: Any, tokenizer: PreTrainedTokenizerBase) -> Tensor:
     return -functional.cross_entropy(logits_TV[:-1], tokens_T[1:], reduction="none").cpu()
 
 
-def check_export(folder: Path, trained: Tensor | None = None, *, is_rounded: bool = False) -> None:
+def check_export(folder: Path, trained: Tensor | None, *, is_rounded: bool) -> None:
     """Load a model that was just written, so that no run counts as finished with one that nobody can use.
 
     Args:
@@ -140,6 +140,6 @@ def check_export(folder: Path, trained: Tensor | None = None, *, is_rounded: boo
     limit = (ROUNDED_TOLERANCE if is_rounded else TOLERANCE) * max(1.0, -float(trained.mean()))
     if saved.shape != trained.shape or float((saved - trained).abs().mean()) > limit:
         raise QuorumError(
-            "the saved model predicts other tokens than the trained one, so it was not kept. The checkpoints are "
+            "the saved model gives different predictions from the trained one, so it was not kept. The checkpoints are "
             "intact. Please report this with your recipe."
         )

@@ -26,8 +26,8 @@ _IN_BRACKETS = re.compile(r"(?<![^\s*])\(?([A-K])\)")  # but not P(A)
 _REJECTED = re.compile(r"\b(?:incorrect|wrong|not (?:the )?(?:correct|right|answer)|is not \(?[A-K]\b)")
 _WORDS = re.compile(r"[^\W\d_]+(?:[ '’-][^\W\d_]+){0,2}")
 _DECLINES = re.compile(
-    r"\A(?:I|we)(?:['’]| (?!and |or |only))|\b(?:sorry|unsure|not sure|no idea|(?:cannot|can['’]t|to) (?:say|tell)"
-    r"|(?:not|don['’]t) know|who knows)\b",
+    r"\A(?:I|we)(?:['’]| (?!and |or |only))|\b(?:sorry|unsure|not sure|unclear|unable|no (?:idea|clue)"
+    r"|(?:cannot|can['’]t|to) (?:say|tell|answer|determine|solve|help)|(?:not|don['’]t) know|who knows)\b",
     re.IGNORECASE,
 )
 _MATHEMATICS = re.compile(r"[\d\\=+*/^$]")

@@ -79,6 +79,20 @@ def test_a_reference_takes_the_same_tags_as_a_solution(end):
     assert reference_answer(f"We multiply 2 by 5.\n{end}") == "10"
 
 
-@pytest.mark.parametrize("reply", ["I cannot say", "I'm unsure.", "Sorry", "No idea", "Hard to say.", "Don't know"])
+@pytest.mark.parametrize(
+    "reply",
+    [
+        "I cannot say",
+        "I'm unsure.",
+        "Sorry",
+        "No idea",
+        "Hard to say.",
+        "Don't know",
+        "Unclear.",
+        "Cannot determine",
+        "Unable to answer",
+        "No clue",
+    ],
+)
 def test_a_reply_that_declines_is_no_answer(reply):
     assert extract_answer(reply, problem="Which planet is the sixth?") is None

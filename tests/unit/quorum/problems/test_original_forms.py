@@ -5,6 +5,7 @@ import json
 import pytest
 
 from quorum.problems import read_problems
+from quorum.problems.read import ProblemOptions
 from quorum.problems.sets import MATH
 
 
@@ -15,6 +16,7 @@ from quorum.problems.sets import MATH
         ("Find all y.", r"First, $y=\boxed{6}$. With the other case, we get $\boxed{6, -4}$.", "6, -4"),
         ("Give a root. Enter only one.", r"Take $\boxed{7}$ or $\boxed{-7}$.", "7"),
         ("Solve it.", r"We get $\boxed{7}$ or $\boxed{-7}$.", "7, -7"),
+        ("Find all y. What is their sum?", r"One is $\boxed{6}$. With the other, the total is $\boxed{2}$.", "2"),
         ("Simplify.", r"It is $\boxed{x+1}$ or $\boxed{1+x}$.", "x+1"),
         ("What is the side?", r"The area is $\boxed{144}$. Taking the root gives $\boxed{12}$.", "12"),
     ],
@@ -30,3 +32,4 @@ def test_the_folders_of_apps(tmp_path):
         (folder / "input_output.json").write_text(json.dumps({"inputs": ["4"], "outputs": ["8"]}))
     assert [row.id for row in read_problems([tmp_path])] == ["apps-train-0", "apps-test-0"]
     assert [row.tests for row in read_problems([tmp_path / "test"])] == [[{"input": "4", "output": "8"}]]
+    assert [row.id for row in read_problems([tmp_path], options=ProblemOptions(split="train"))] == ["apps-train-0"]

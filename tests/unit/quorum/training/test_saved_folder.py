@@ -46,7 +46,7 @@ def test_a_folder_with_other_predictions_is_refused(dtype, tmp_path):
     check()
     model.model.norm.weight.data *= -30
     save_model(model, model.state_dict(), tokenizer, tmp_path, dtype=dtype)
-    with pytest.raises(QuorumError, match="predicts other tokens"):
+    with pytest.raises(QuorumError, match="different predictions"):
         check()
 
 
