@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol, cast
 
 from quorum.answers import as_asked
 from quorum.errors import QuorumError, Unavailable
@@ -21,6 +21,9 @@ from quorum.samples import Row
 from quorum.samples.rows import as_candidate
 from quorum.seeds import sample_seed
 from quorum.types import Candidate
+
+if TYPE_CHECKING:
+    from quorum.models.transformers_engine import TransformersEngine
 
 PROBLEMS_PER_CALL, SAMPLES_PER_CALL = 32, 512  # at least. The last samples of a batch are slow, because they are few
 CRITIQUE_FIELDS = {"text": "critique", "score": "critique_score", "num_tokens": "num_critique_tokens"}
@@ -79,6 +82,10 @@ class SamplingPlan:
         return self.num_samples * self.num_rounds + self.greedy
 
     @property
+    def greedy_sample(self) -> int | None:
+        return self.rows_per_problem - 1 if self.greedy else None
+
+    @property
     def problems_per_batch(self) -> int:
         if self.problems_per_call is not None:
             return self.problems_per_call
@@ -107,13 +114,15 @@ def sample_rows(
     batch = SampleBatch(sampler, problems, plan, on_completion, journal)
     rows: dict[Key, Row] = {}
     samples = _next_samples(plan, rows, range(len(problems)))
+    if plan.greedy and plan.stop is None and plan.num_rounds == 1 and hasattr(type(sampler), "sample_with_greedy"):
+        samples = dict.fromkeys(samples, range(plan.rows_per_problem))
     while samples:
         rows |= batch.sampled(plan.params, samples)
         _check_sampled(sampler, problems, plan, rows)
         samples = {} if plan.stop is None else _next_samples(plan, rows, samples)
     if plan.num_rounds > 1:
         _add_later_rounds(batch, problems, plan, rows)
-    if plan.greedy:
+    if plan.greedy and (0, plan.greedy_sample) not in rows:
         last = dict.fromkeys(range(len(problems)), range(plan.num_samples, plan.rows_per_problem))
         rows |= batch.sampled(replace(plan.params, temperature=0.0), last)
     return [rows[key] for key in sorted(rows)]
@@ -238,12 +247,15 @@ class SampleBatch:
         if tasks is not None:
             asked = [(index, [sample], tasks[index][sample]) for index, own in samples.items() for sample in own]
         requests = [self._request(*one) for one in asked]
+        greedy = replace(params, temperature=0.0)
         rows: dict[Key, Row] = {}
         try:
-            for completion in self._sampler.sample(requests, params):
+            for completion in self._completions(requests, params):
                 index, numbers, task = asked[completion.request]
                 sample = numbers[completion.sample]
-                row = self._row(completion, index, sample, params, task)
+                row = self._row(
+                    completion, index, sample, greedy if sample == self._plan.greedy_sample else params, task
+                )
                 rows[index, sample] = row
                 if self._journal is not None and completion.error is None:
                     self._journal.add(row)
@@ -259,6 +271,12 @@ class SampleBatch:
                 "same command again."
             )
         return rows
+
+    def _completions(self, requests: Sequence[Request], params: SamplingParams) -> Iterable[Completion]:
+        greedy = [len(r.seeds) - 1 if self._plan.greedy_sample in (r.samples or ()) else None for r in requests]
+        if params.temperature == 0 or set(greedy) == {None}:
+            return self._sampler.sample(requests, params)
+        return cast("TransformersEngine", self._sampler).sample_with_greedy(requests, params, greedy)
 
     def _prompt(self, index: int) -> SolutionPrompt:
         return self._plan.prompt.for_code() if self._problems[index].tests else self._plan.prompt

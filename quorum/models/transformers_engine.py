@@ -17,7 +17,7 @@ import torch
 
 from quorum.models.loading import LoadedModel, threads_for
 from quorum.models.local.batches import split_padded
-from quorum.models.local.decoding import BatchDecoder
+from quorum.models.local.decoding import BatchDecoder, common_prefix
 from quorum.models.local.generating import GenerateDecoder
 from quorum.models.local.kv_cache import ForwardPass, num_cached_layers, right_aligned, values_per_token
 from quorum.models.local.stepping import rejected, sample_in_steps
@@ -186,11 +186,18 @@ class TransformersEngine:
             InputError: the chat template rejects the messages.
             QuorumError: the model's logits are not finite.
         """
-        decoder, prompts = self._decoder(params), [self._encoder.encode(request, params) for request in requests]
+        return self.sample_with_greedy(requests, params, [None] * len(requests))
+
+    def sample_with_greedy(
+        self, requests: Sequence[Request], params: SamplingParams, greedy: Sequence[int | None]
+    ) -> Iterator[Completion]:
+        """Like `sample`, with one sample of each request at temperature 0, which shares its work with the others."""
+        prompts = [self._encoder.encode(request, params) for request in requests]
         sources = [
-            PromptSamples(number, prompt, mixed_seeds(request.seeds), self._room(prompt, params))
+            PromptSamples(number, prompt, mixed_seeds(request.seeds), self._room(prompt, params), greedy[number])
             for number, (request, prompt) in enumerate(zip(requests, prompts, strict=True))
         ]
+        decoder = self._decoder(params, common_prefix([prompt.tokens for prompt in prompts]))
         batch = _Batch(decoder, sources, partial(self._completions, params), self.model, self._max_context)
         yield from sample_in_steps(requests, batch)
 
@@ -209,7 +216,7 @@ class TransformersEngine:
             return len(tokens)
         return bisect_left(range(len(tokens)), length, key=lambda n: len(self._encoder.text(tokens[:n])))
 
-    def _decoder(self, params: SamplingParams) -> BatchDecoder | GenerateDecoder:
+    def _decoder(self, params: SamplingParams, prefix: TokenIds) -> BatchDecoder | GenerateDecoder:
         rules = TextRules(params, self.stop_tokens, self._encoder.stop_finder(params.stop_strings))
         if self._num_layers is None:
             return GenerateDecoder(self.model, self._loaded.device, rules, max_samples=self._max_samples)
@@ -221,6 +228,7 @@ class TransformersEngine:
             cache_tokens=self._cache_tokens or self._cache_capacity(self._num_layers),
             max_samples=self._max_samples,
             solution_length=None if self._kept is None else partial(self._solution_length, params.stop_strings),
+            prefix=prefix,
         )
 
     def _room(self, prompt: EncodedPrompt, params: SamplingParams) -> int:

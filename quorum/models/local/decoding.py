@@ -2,7 +2,8 @@
 
 Samples with the same text so far share a row. Each prompt is therefore processed once for all its samples, greedy
 samples share one row to the end, and a confident model's samples share long prefixes. A row branches when its samples
-draw different tokens. Finished rows leave the batch, and waiting ones take their place.
+draw different tokens. Finished rows leave the batch, and waiting ones take their place. What all prompts
+begin with, such as few-shot examples, is processed once too.
 
 Nobody knows how long a text will be, so samples start as if it were short. When the texts outgrow the cache, or memory
 runs out, some are preempted: they wait with their tokens, and their keys and values are computed again later.
@@ -11,16 +12,18 @@ Shapes: R rows, V vocabulary.
 """
 
 from bisect import insort
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 
 import torch
 from torch import Tensor
 
 from quorum.models.local.kv_cache import ForwardPass, RowCache, mean_values, right_aligned
 from quorum.models.local.text_rows import Draw, TextRow, TextRules
+from quorum.models.prompts import TokenIds, shared_length
 
 PREFILL_TOKENS = 8192  # tokens per forward pass over prompts, including padding
 PREFILL_PADDING = 256  # padding tokens per pass; processing more costs about as much as another pass
+MIN_PREFIX = 32  # tokens; shorter common beginnings are faster to compute again than to copy
 EXPECTED_TOKENS = 512  # of a sample that has just started
 EXPECTED_GROWTH = 1.5  # of a longer one
 HEADROOM = 1.25  # preemption lets the remaining texts grow by this factor; less than EXPECTED_GROWTH, or they return
@@ -39,6 +42,7 @@ class BatchDecoder:
         max_samples: samples decoded at a time.
         solution_length: how many of a text's tokens belong to the solution. If given, finished rows come with the
             values of these tokens.
+        prefix: what all prompts begin with; see `common_prefix`.
     """
 
     def __init__(
@@ -51,6 +55,7 @@ class BatchDecoder:
         cache_tokens: int,
         max_samples: int,
         solution_length: Callable[[list[int]], int] | None = None,
+        prefix: TokenIds = (),
     ) -> None:
         self._forward, self._device, self._num_layers = forward, device, num_layers
         self._rules, self._solution_length = rules, solution_length
@@ -58,6 +63,8 @@ class BatchDecoder:
         self._waiting: list[TextRow] = []  # longest first
         self._rows: list[TextRow] = []
         self._cache = RowCache(num_layers, capacity=cache_tokens)
+        self._prefix = prefix
+        self._prefix_cache: RowCache | None = None
 
     def add(self, row: TextRow) -> None:
         """Let a row wait for room in the batch."""
@@ -126,20 +133,36 @@ class BatchDecoder:
             logits.append(self._forward(last_R1, lengths_R, self._cache)[:, -1])
         if new := self._rows[num_cached:]:
             self._cache.reserve(_num_samples(self._rows), max(row.num_tokens for row in self._rows))
-            for rows in _passes(new):
-                with self._cache.adding(len(rows), rows[0].num_tokens):
-                    inputs = right_aligned([row.all_tokens for row in rows], self._device)
-                    logits.append(self._forward(*inputs, self._cache)[:, -1])
+            logits += map(self._prefill, _passes(new))
         return logits[0] if len(logits) == 1 else torch.cat(logits)
+
+    def _prefill(self, rows: list[TextRow]) -> Tensor:
+        """Add rows to the cache. Shorter ones compute the end of the prefix again, where they would have padding."""
+        input_ids_RT, lengths_R = right_aligned([row.all_tokens for row in rows], self._device)
+        num_new = rows[0].num_tokens - len(self._prefix)
+        with self._cache.adding(len(rows), rows[0].num_tokens):
+            if self._prefix:
+                self._cache.start_with(self._cached_prefix(), [max(0, row.num_tokens - num_new) for row in rows])
+            return self._forward(input_ids_RT[:, -num_new:], lengths_R, self._cache)[:, -1]
+
+    def _cached_prefix(self) -> RowCache:
+        if self._prefix_cache is None:
+            cache = RowCache(self._num_layers, capacity=len(self._prefix))
+            cache.reserve(1, len(self._prefix))
+            with cache.adding(1, len(self._prefix)):
+                self._forward(*right_aligned([self._prefix], self._device), cache)
+            self._prefix_cache = cache
+        return self._prefix_cache
 
     def _retry_with_fewer(self) -> list[TextRow]:
         """Preempt all rows, and halve the batch. A sample that does not fit on its own fails."""
         rows, self._rows = self._rows, []
         self._cache = RowCache(self._num_layers, capacity=self._cache_tokens)
-        if _num_samples(rows) == 1:
+        had_prefix, self._prefix, self._prefix_cache = bool(self._prefix), (), None
+        if _num_samples(rows) == 1 and not had_prefix:
             rows[0].reason = "error"
             return rows
-        self._max_samples = _num_samples(rows) // 2
+        self._max_samples = max(1, _num_samples(rows) // 2)
         for row in rows:
             self.add(row)
         return []
@@ -178,6 +201,14 @@ class BatchDecoder:
         placed.update(zip(free, (row for _, row in unplaced), strict=True))
         self._cache.move([index for index, _ in unplaced], free, num_rows=len(alive))
         self._rows = [placed[place] for place in range(len(alive))]
+
+
+def common_prefix(prompts: Sequence[TokenIds]) -> TokenIds:
+    """What several prompts begin with, if it is worth a cache. Each prompt has at least one more token."""
+    if len(prompts) < 2:
+        return ()
+    length = shared_length(min(prompts)[:-1], max(prompts))
+    return prompts[0][:length] if length >= MIN_PREFIX else ()
 
 
 def _num_samples(rows: Iterable[TextRow]) -> int:

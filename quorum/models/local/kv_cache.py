@@ -126,6 +126,17 @@ class RowCache(Cache):
         window.first_row, window.num_rows = 0, before.num_rows + num_rows
         window.start = min(before.start, window.start) if before.num_rows else window.start
 
+    def start_with(self, prefix: "RowCache", lengths: Sequence[int]) -> None:
+        """Give each row that is being added so many first tokens of another cache's only row."""
+        window, width = self.window, max(lengths)
+        for layer, other in zip(self._layers, prefix._layers, strict=True):
+            if other.is_initialized and not layer.is_initialized:
+                layer.lazy_initialization(*other.buffers)
+            for buffer, known in zip(layer.buffers, other.buffers, strict=True):
+                for row, length in enumerate(lengths, window.first_row):
+                    buffer[row, :, window.end + width - length : window.end + width] = known[0, :, :length]
+        self.advance(width)
+
     def last_values(self, row: int, num_columns: int) -> list[Tensor]:
         """The values of a row in its last columns, [heads, columns, width of a head] for each layer."""
         last = slice(self.window.end - num_columns, self.window.end)

@@ -11,7 +11,7 @@ import numpy as np
 from torch import Tensor
 
 from quorum.errors import QuorumError
-from quorum.models.local.token_sampling import Seeds, draw_tokens, uniforms
+from quorum.models.local.token_sampling import GREEDY, Seeds, draw_tokens, uniforms
 from quorum.models.prompts import EncodedPrompt
 from quorum.models.protocols import FinishReason, SamplingParams
 
@@ -31,12 +31,14 @@ class PromptSamples:
         encoded: the prompt; at least one token.
         seeds: mixed seeds, one per sample.
         max_tokens: maximum length of a sample, limited by the room in the context; at least one.
+        greedy: the sample that is drawn at temperature 0, if any.
     """
 
     request: int
     encoded: EncodedPrompt
     seeds: Seeds
     max_tokens: int
+    greedy: int | None = None
 
     @property
     def prompt(self) -> tuple[int, ...]:
@@ -127,6 +129,9 @@ class TextRules:
         seeds = np.concatenate([row.source.seeds[row.members] for row in rows])
         uniforms_RK = np.zeros(is_member_RK.shape)
         uniforms_RK[is_member_RK] = uniforms(seeds, np.repeat([len(row.tokens) for row in rows], counts_R))
+        for index, row in enumerate(rows):
+            if row.source.greedy is not None and row.source.greedy in row.members:
+                uniforms_RK[index, row.members.index(row.source.greedy)] = GREEDY
         tokens_RK, logprobs_RK = draw_tokens(logits_RV, uniforms_RK, self.params, seen=[row.distinct for row in rows])
         if not all(math.isfinite(logprobs[0]) for logprobs in logprobs_RK):
             raise QuorumError("the model's logits are not finite. Its weights are damaged, or it needs fp32.")

@@ -15,6 +15,7 @@ from quorum.models.protocols import SamplingParams
 
 Seeds = NDArray[np.uint64]
 
+GREEDY = -1.0
 _GAMMA = np.uint64(0x9E3779B97F4A7C15)
 _FACTORS = (np.uint64(0xBF58476D1CE4E5B9), np.uint64(0x94D049BB133111EB))
 _UNIFORM_BITS = 52  # so that uniform * mass stays below the mass
@@ -93,6 +94,7 @@ def draw_tokens(
     """A token for each uniform number, and its log-probability at temperature 1. Both leave a GPU in one copy.
 
     Args:
+        uniforms_RK: GREEDY in place of a number takes the most likely token.
         seen: the tokens of each row's text.
     """
     logits_RV = scores_RV = logits_RV.float()
@@ -102,6 +104,8 @@ def draw_tokens(
         tokens_RK = scores_RV.argmax(dim=-1, keepdim=True).expand(uniforms_RK.shape)
     else:
         tokens_RK = sample_tokens(kept_probs(scores_RV, params), uniforms_RK)
+        if (is_greedy_RK := torch.from_numpy(uniforms_RK == GREEDY)).any():
+            tokens_RK = torch.where(is_greedy_RK.to(tokens_RK.device), scores_RV.argmax(-1, keepdim=True), tokens_RK)
     logprobs_RK = logits_RV.gather(-1, tokens_RK) - logits_RV.logsumexp(dim=-1, keepdim=True)
     both = torch.stack([tokens_RK.double(), logprobs_RK.double()]).cpu().numpy()
     return both[0].astype(np.int64).tolist(), both[1].tolist()

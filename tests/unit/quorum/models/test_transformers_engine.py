@@ -3,6 +3,7 @@
 import math
 from collections.abc import Iterator
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -10,6 +11,7 @@ import torch
 from transformers import AutoConfig, AutoModelForImageTextToText
 
 from quorum.errors import QuorumError
+from quorum.generator.batch import SamplingPlan, sample_rows
 from quorum.loading.models import load_generator
 from quorum.models import Completion, Request, SamplingParams
 from quorum.models.loading import LoadedModel
@@ -17,6 +19,7 @@ from quorum.models.local import decoding, kv_cache
 from quorum.models.local.decoding import PREFILL_PADDING
 from quorum.models.model_folder import ModelCard
 from quorum.models.transformers_engine import TransformersEngine
+from quorum.problems import ProblemRow
 from tests.tiny_models import ARCHITECTURES, CONTEXT, arith_texts, tiny_model, tiny_tokenizer
 
 MAX_TOKENS = 20
@@ -80,6 +83,32 @@ class TestBatches:
         assert len(lengths) * max(lengths) - sum(lengths) > 4 * PREFILL_PADDING
         assert widths.tokens <= sum(lengths) + PREFILL_PADDING * len(widths.rows)
         assert len(widths.rows) < 4
+
+    @pytest.mark.parametrize("architecture", ARCHITECTURES)
+    @pytest.mark.parametrize("max_samples", [5, 1000])
+    def test_what_all_prompts_begin_with_is_processed_once(self, architecture, max_samples, monkeypatch):
+        model, params = loaded(architecture), replace(PARAMS, max_tokens=4)
+        requests = [Request(f"{PROMPTS[2]}\n{end}", (1, 2)) for end in ("", *PROMPTS[:2], PROMPTS[6])]
+        results, tokens = [], []
+        for min_prefix in (CONTEXT, 4):
+            monkeypatch.setattr(decoding, "MIN_PREFIX", min_prefix)
+            widths = Widths(model.model)
+            completions = TransformersEngine(model, max_samples=max_samples).sample(requests, params)
+            results.append({(c.request, c.sample, c.text): c.mean_token_prob or 0.0 for c in completions})
+            tokens.append(widths.tokens)
+        assert results[1] == pytest.approx(results[0], rel=1e-3)
+        assert tokens[0] - tokens[1] >= 3 * len(model.tokenizer(PROMPTS[2])["input_ids"])
+
+    def test_a_greedy_sample_shares_the_prompt_with_the_others(self):
+        model = loaded()
+        engine, widths = TransformersEngine(model), Widths(model.model)
+        problems = [ProblemRow(id=str(i), problem=prompt) for i, prompt in enumerate(PROMPTS[:3])]
+        plan = SamplingPlan(num_samples=3, params=PARAMS, greedy=True)
+        together = sample_rows(engine, problems, plan)
+        assert sum(columns > 1 for columns in widths.columns) == 1
+        apart = sample_rows(SimpleNamespace(name=engine.name, sample=engine.sample), problems, plan)
+        probs = {"mean_token_prob", "tail_token_prob"}
+        assert [row.model_dump(exclude=probs) for row in together] == [row.model_dump(exclude=probs) for row in apart]
 
     def test_equal_texts_share_a_row(self) -> None:
         model = loaded()
