@@ -1,7 +1,7 @@
 VENV := .venv
 STAMP := $(VENV)/.installed
 
-.PHONY: demo serve test test-data test-end-to-end test-gpu install docs bench results reproduce reproduce-self clean
+.PHONY: demo serve test test-data test-end-to-end test-gpu install docs bench results clean
 demo: $(VENV)/.extra-serve  ## report on sample data, and try the server
 	@$(VENV)/bin/quorum demo
 
@@ -36,14 +36,6 @@ results: $(STAMP)  ## download public samples, and print the tables about them i
 	$(VENV)/bin/python -m lab.studies.rerankers
 	$(VENV)/bin/python -m lab.studies.race savings
 	$(VENV)/bin/python -m lab.studies.results
-
-SCALE ?= full
-reproduce: $(STAMP)  ## reproduce the paper with small models; takes hours, less with SCALE=small or smoke; resumes
-	$(VENV)/bin/python -m lab.studies.reproduce --scale $(SCALE)
-
-reproduce-self: $(STAMP)  ## the same for self-sampling and self-training
-	$(VENV)/bin/python -m lab.studies.self_sampling --scale $(SCALE)
-	$(VENV)/bin/python -m lab.studies.self_training --scale $(SCALE)
 
 clean:
 	rm -rf $(VENV) demo-report

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Tables 2 and 3 of arXiv:2310.10047 with the embedded generator for stories: each strategy with both losses. For
-# table 4, see `python -m lab.studies.sequence`. It goes on from recipes/embedded-evaluators.sh, and resumes.
+# Tables 2 and 3 of arXiv:2310.10047 with the embedded generator for stories: each strategy with both losses.
+# It goes on from recipes/embedded-evaluators.sh, and resumes.
 #   recipes/embedded-paper.sh FOLDER
 set -euo pipefail
 here=$(realpath "$(dirname "$0")")

@@ -9,6 +9,7 @@ import os
 import sys
 from functools import partial
 from pathlib import Path
+from xml.etree import ElementTree
 
 from lab.studies.public_data import data_file
 from lab.studies.public_data.repositories import files_of
@@ -53,6 +54,19 @@ def _math(split):
         {"problem": own["question"], "level": row["level"], "type": row["type"], "solution": own["solution"]}
         for row, own in records
     )
+    return _lines(rows)
+
+
+def _asdiv():
+    problems = ElementTree.fromstring(_from_git("chaochun/nlu-asdiv-dataset", "dataset/ASDiv.xml")).iter("Problem")
+    return _lines({part.tag.lower().replace("-", "_"): part.text for part in problem} for problem in problems)
+
+
+def _svamp():
+    return _lines(json.loads(_from_git("arkilpatel/SVAMP", "SVAMP.json")))
+
+
+def _lines(rows):
     return "".join(json.dumps(row) + "\n" for row in rows).encode()
 
 
@@ -64,6 +78,9 @@ DATA = {
         for split in ("train", "test")
     },
     "problems/math_test.jsonl.gz": partial(_math, "test"),
+    "problems/math_train.jsonl.gz": partial(_math, "train"),
+    "problems/asdiv.jsonl.gz": _asdiv,
+    "problems/svamp.jsonl.gz": _svamp,
     "problems/humaneval.jsonl.gz": partial(_from_git, "openai/human-eval", "data/HumanEval.jsonl.gz"),
     "problems/mbpp.jsonl.gz": partial(_from_git, "google-research/google-research", "mbpp/mbpp.jsonl"),
     **{

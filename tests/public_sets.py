@@ -1,27 +1,22 @@
-"""GSM8K and MATH from QUORUM_TEST_DATA, laid out as on the hub.
+"""Public problem sets from QUORUM_TEST_DATA, laid out as on the hub.
 
-`datasets` takes a folder in the working directory for the data set of that name. The test data has only MATH's test
-split, so a tenth of it is MATH-500, and the rest is the training split, together with rows like that split's odd ones.
+`datasets` takes a folder in the working directory for the data set of that name. A tenth of MATH's test split
+stands for MATH-500.
 """
 
+import contextlib
 import gzip
 import json
 import os
 from pathlib import Path
 
+import pytest
 import yaml
 from datasets import Dataset
 
 from quorum.answers import extract_answer
 
 PROBLEMS = Path(os.environ.get("QUORUM_TEST_DATA", "nowhere")) / "problems"
-# The last sentences are those of the four rows, the first two of which have no answer.
-ODD_ROWS = [
-    ("How many primes are between $n!+1$ and $n!+n$?", "Therefore there are $\\boxed{}$ primes in that range."),
-    ("How many of $61!+2, \\ldots, 61!+59$ are prime?", "None is prime, so the answer is $\\boxed{}$."),
-    ("What is the largest $x$ with $x^2 - 3x + 2 = 0$?", "The roots are 1 and 2, so our answer is $\\boxed 2$."),
-    ("If $x = 3$ and $xy = 0$, what is $x^2 + y^2$?", "Here $y = 0$. It follows that $x^2 + y^2 = \\boxed 9$."),
-]
 
 
 def write_public_sets(folder):
@@ -33,12 +28,26 @@ def write_public_sets(folder):
     test = [{**row, "answer": extract_answer(row["solution"]), "unique_id": f"test/{i}"} for i, row in tenth]
     _write(folder / "HuggingFaceH4/MATH-500", {"default": {"test": test}})
 
-    odd = [{"problem": p, "solution": s, "level": "Level ?", "type": "Number Theory"} for p, s in ODD_ROWS]
     subjects = {}
-    for row in [*(row for i, row in enumerate(math) if i % 10 != 5), *odd]:
+    for row in _records(PROBLEMS / "math_train.jsonl.gz"):
         subject = row["type"].lower().replace("&", "and").replace(" ", "_")
         subjects.setdefault(subject, {"train": []})["train"].append(row)
     _write(folder / "EleutherAI/hendrycks_math", subjects)
+
+    svamp = _records(PROBLEMS / "svamp.jsonl.gz")
+    _write(folder / "ChilleD/SVAMP", {"default": {"train": svamp[:700], "test": svamp[700:]}})
+    _write(folder / "EleutherAI/asdiv", {"asdiv": {"validation": _records(PROBLEMS / "asdiv.jsonl.gz")}})
+
+
+@pytest.fixture(scope="module", autouse=True)
+def public_sets(tmp_path_factory):
+    """Work in a folder with these sets, and with empty caches."""
+    folder = tmp_path_factory.mktemp("public")
+    write_public_sets(folder)
+    with pytest.MonkeyPatch.context() as patch, contextlib.chdir(folder):
+        patch.setenv("XDG_CACHE_HOME", str(folder / "cache"))
+        patch.setattr("datasets.config.HF_DATASETS_CACHE", folder / "datasets")
+        yield
 
 
 def _records(path):

@@ -12,7 +12,6 @@ from unittest.mock import patch
 import numpy as np
 
 from lab.studies import zero_eval
-from lab.studies.comparison import gain
 from lab.studies.priors import learn_priors
 from lab.studies.results import STUDY, estimates
 from lab.studies.sample_sets import GYM, RECENT_MODELS, WORD_PROBLEMS, dataset, graded_set, title, without
@@ -23,6 +22,7 @@ from quorum.reranking.learned.dataset import MODEL_LEVEL, Dataset
 from quorum.reranking.learned.priors import SAVED_HALF, shipped
 from quorum.reranking.learned.reranker import Reranker
 from quorum.reranking.learned.training import train
+from quorum.reranking.report.gains import gain
 from quorum.reranking.strategies import WEIGHTED_VOTE
 from quorum.types import FloatArray
 

@@ -13,12 +13,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from lab.studies.comparison import accuracy, gain
 from quorum.api.sample_data import grade_samples
 from quorum.embedded import DEMO_SAMPLES
 from quorum.reranking.display.names import stem, title
 from quorum.reranking.estimators.estimates import Estimate, estimate
 from quorum.reranking.grading.grade import GradedProblem
+from quorum.reranking.report.gains import accuracy, gain
 from quorum.reranking.report.scores import score_quality
 
 OWN = Path(str(DEMO_SAMPLES))

@@ -5,7 +5,6 @@ python -m lab.studies.verifiers
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from lab.studies.comparison import accuracy, gain
 from lab.studies.public_data import data_file
 from lab.studies.public_data.verified import PRM_FILE, VERDICTS_FILE
 from lab.studies.results import OWN, PROBE, estimates, graded
@@ -13,6 +12,7 @@ from quorum.reranking.display.names import stem
 from quorum.reranking.display.tables import Table
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.planning.scoring_costs import replay_scoring
+from quorum.reranking.report.gains import accuracy, gain
 from quorum.reranking.scoring_rules import SCORING_RULES
 from quorum.reranking.strategies import STRATEGIES, VOTE
 

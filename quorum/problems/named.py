@@ -19,6 +19,7 @@ from quorum.problems.held_out import HeldOut, problem_hash
 from quorum.problems.programs import gsm_python
 from quorum.problems.read import SETS, ProblemOptions, load_problems, read_problems, report_skipped
 from quorum.problems.sets import ProblemRow
+from quorum.problems.words import WORDS, words
 from quorum.runs.resuming import lines_hash
 from quorum.samples.rows import ReadCounts
 from quorum.samples.write import atomic_file, write_lines
@@ -71,8 +72,8 @@ def _rows(name: re.Match[str], *, generated: Mapping[str, Generated]) -> list[Pr
         if stop is None:
             raise InputError(f"{name[0]}: this set never ends. Name a slice, such as {name['set']}:train[:10000].")
         return list(generated[name["set"]](name["split"], start, max(0, stop - start)))
-    if name["set"] not in (*SETS, GSM_PYTHON):
-        raise unknown("problem set", name["set"], [*SETS, GSM_PYTHON, *generated])
+    if name["set"] not in (*SETS, GSM_PYTHON, WORDS):
+        raise unknown("problem set", name["set"], [*SETS, GSM_PYTHON, WORDS, *generated])
     rows = _split(name["set"], name["split"])
     return rows if name["start"] is None else sorted(rows, key=lambda row: problem_hash(row.problem))[start:stop]
 
@@ -85,6 +86,8 @@ def _split(problem_set: str, split: str) -> list[ProblemRow]:
         rows = list(read_problems([path], options=ProblemOptions(skip_bad_rows=True), counts=counts))
         report_skipped(counts)
         return rows
+    if problem_set == WORDS:
+        return words(split, _split)
     if problem_set == GSM_PYTHON:
         return list(gsm_python(_split("gsm8k", "test" if split == "test" else "train"), split=split))
     try:

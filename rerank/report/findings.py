@@ -34,7 +34,12 @@ def findings(report: Report, *, has_tiles: bool = False) -> list[str]:
     by_name = {(m.name, m.n): m for m in report.metrics}
     one, vote, oracle = by_name["pass", 1], by_name["maj1", report.n], by_name["pass", report.n]
     if report.n == 1:
-        return [f"One sample is right on {_accuracy(one)}.", *_reranker(report), *_scores(report), *_exclusions(report)]
+        return [
+            f"One sample is right on {_accuracy(one)}.",
+            *_reranker(report),
+            *about_scores(report),
+            *_exclusions(report),
+        ]
     single = "the greedy sample" if one.estimator == "greedy" else "a single sample"
     voted = _gain(f"Majority vote over {report.n} samples", vote, one, single, comparison_with(report, vote, "pass"))
     sentences = [
@@ -49,7 +54,7 @@ def findings(report: Report, *, has_tiles: bool = False) -> list[str]:
         *_models(report),
         *_joint_vote(report),
     ]
-    return [*sentences, *_scores(report), *_exclusions(report)]
+    return [*sentences, *about_scores(report), *_exclusions(report)]
 
 
 def conclusion(report: Report) -> str:
@@ -233,7 +238,8 @@ def _joint_vote(report: Report) -> list[str]:
     ]
 
 
-def _scores(report: Report) -> list[str]:
+def about_scores(report: Report) -> list[str]:
+    """How well the scores rank samples, or how to get scores."""
     if not report.has_scores:
         advice = score_advice(report.reading) if report.reading else None
         return [

@@ -3,7 +3,6 @@
 Needs QUORUM_TEST_DATA, and QUORUM_TEST_MODELS with `smollm2-135m-base` and `gpt-neo-125m`.
 """
 
-import contextlib
 import json
 import os
 import shutil
@@ -15,7 +14,7 @@ from lab.gpu_check.short_runs import QUESTION, served_answer, train_command
 from lab.gpu_check.sizes import TRAINERS, for_cpu, for_gpu
 from quorum.cli import main
 from quorum.models.model_folder import read_card
-from tests.public_sets import PROBLEMS, write_public_sets
+from tests.public_sets import PROBLEMS, public_sets  # noqa: F401
 
 MODELS = Path(os.environ.get("QUORUM_TEST_MODELS", "nowhere")).absolute()
 BASE, NEO = MODELS / "smollm2-135m-base", MODELS / "gpt-neo-125m"
@@ -26,20 +25,10 @@ pytestmark = pytest.mark.skipif(
 )
 
 
-@pytest.fixture(scope="module", autouse=True)
-def public_sets(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("papers")
-    write_public_sets(folder)
-    with pytest.MonkeyPatch.context() as patch, contextlib.chdir(folder):
-        patch.setenv("XDG_CACHE_HOME", str(folder / "cache"))
-        patch.setattr("datasets.config.HF_DATASETS_CACHE", folder / "datasets")
-        yield
-
-
 def test_the_empty_boxes_of_math_are_left_out_and_named(capsys):
     assert main(["data", "math", "-o", "math.jsonl"]) == 0
     said = capsys.readouterr().err
-    assert "4,502 problems; 2 bad rows skipped" in said
+    assert "7,498 problems; 2 bad rows skipped" in said
     assert "primes in that range" in said
 
 

@@ -25,6 +25,7 @@ RECIPES = {
 GENERATOR = Path(str(resources.files("quorum.embedded") / "generator"))
 SETS = {"math-train": 1200, "math500-test": 2, "gsm8k-train": 400, "gsm8k-test": 2}
 SETS |= {"gsm-python-train": 96, "gsm-python-validation": 2}
+SETS |= {"words-train": 400, "words-validation": 2, "words-test": 2}
 
 
 def write_problems(path: Path, number: int) -> None:

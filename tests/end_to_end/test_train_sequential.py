@@ -111,6 +111,20 @@ def test_a_killed_run_resumes_with_the_same_results(
     ]
 
 
+def test_only_the_base_model_sees_the_examples_of_a_test_with_a_prompt(folder, capsys):
+    assert main(COMMAND) == 0
+    assert "base model" not in capsys.readouterr().err
+    (folder / "out/generator").rename("base")
+    (folder / "base/quorum.json").unlink()
+    write_problems(folder / "examples.jsonl", [1, 2])
+    changes = ["generator.model={from: base}", "generator.tokenizer=null", "generator.run.max_steps=1"]
+    changes += ["test.prompt=solution", "test.examples=examples.jsonl"]
+    assert main([*COMMAND, "--overwrite", *(f"--set={change}" for change in changes)]) == 0
+    assert re.search(r"SSFT, greedy .* to .* base model, greedy", capsys.readouterr().err)
+    stages = [json.loads(path.read_bytes()) for path in folder.glob("out/stages/*/stage.json")]
+    assert [stage["name"] for stage in stages if "examples" in stage["inputs"]] == ["test-base"]
+
+
 def test_the_evaluator_can_warm_up_added_layers(folder: Path) -> None:
     assert main([*COMMAND, "--set", "evaluator.added_layers=2", "--set", "evaluator.warmup={limit: 8}"]) == 0
     card = json.loads((folder / "out/evaluator/quorum.json").read_text())

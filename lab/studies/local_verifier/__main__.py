@@ -10,7 +10,6 @@ from itertools import permutations
 import numpy as np
 from sklearn.linear_model import LogisticRegression
 
-from lab.studies.comparison import accuracy, gain
 from lab.studies.local_verifier.record import SETS, recorded_rows
 from lab.studies.results import estimates
 from quorum.arithmetic.claims import false_calculations
@@ -18,6 +17,7 @@ from quorum.evaluator.local import DEFAULT_WEIGHTS, MIN_SCORE, Weights
 from quorum.loading.local import LOCAL_N
 from quorum.reranking.display.tables import Table
 from quorum.reranking.grading.grade import GradedProblem, grade_rows
+from quorum.reranking.report.gains import accuracy, gain
 from quorum.reranking.stopping.race import Race
 from quorum.reranking.strategies import VOTE
 from quorum.samples import Row

@@ -16,6 +16,8 @@ C_COT = (
     "zhang2gongzi/C-CoT-Contrastive-Chain-of-Thought-Enhancing-LLM-Reasoning-via-Contrastive-Representation-Alignment"
 )
 COMMITS = {
+    "arkilpatel/SVAMP": "689d7ccac74b9983a2ac7cc3b264f441b99e7c53",
+    "chaochun/nlu-asdiv-dataset": "883f90a9a65bf00304ba8f37423910fe743abc47",
     "cuiluyi/openr": "10d3cbb57e12da6cd8fa92c73f61651389ed4858",
     "DT6A/GSM8K-AI-SubQ": "d21dba9e94e08be1ee13d3f294da9f1229a24d52",
     "Enddonkey/LLM-Math-reasoning-scaling": "3f8879c171c13f9ad42ca4997f5306c004c5651f",

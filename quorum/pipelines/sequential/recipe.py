@@ -36,7 +36,10 @@ class SequentialRecipe(Section):
         "generator and its samples"
     )
     again: AgainSection = Field(default=AgainSection(), description="the second training as a generator")
-    test: SamplesSection = Field(description="samples on which the results are compared, including a greedy one")
+    test: SamplesSection = Field(
+        description="samples on which the results are compared, including a greedy one; with a `prompt`, the base "
+        "model is tested too, and only it sees `examples`"
+    )
 
     @model_validator(mode="before")
     @classmethod

@@ -1,44 +1,32 @@
-"""Training in sequence: the run, its stages, and the comparison that shows what the evaluator and the sequence gain."""
+"""Training in sequence: the run and its stages."""
 
 import json
 import shlex
 from collections.abc import Mapping
-from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
-from quorum.api.reports import compare, report
 from quorum.generator.ssft.data import check_source
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.models.model_folder import read_card
 from quorum.pipelines.model_stages import (
-    Sources,
     place_model,
     samples_stage,
     scores_stage,
     training_stage,
 )
+from quorum.pipelines.sequential.comparison import BASE, CONTROL, SCORES, SEQUENCE, compare_samples
 from quorum.pipelines.sequential.recipe import GENERATOR, SAMPLES, VALIDATION_SAMPLES, AgainSection, SequentialRecipe
 from quorum.pipelines.stages import Stage, StageResult, input_settings, run_stages, stages_for, start_pipeline
 from quorum.problems import HeldOut, check_apart, read_examples, read_problems
 from quorum.problems.named import with_problem_files
-from quorum.reranking.display.names import title
-from quorum.reranking.display.numbers import counted, p_value, points
-from quorum.reranking.report import findings
-from quorum.reranking.report.comparison import RunComparison, comparison_markdown
-from quorum.reranking.report.markdown import table, table_note
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 from quorum.runs.ranks import is_first
 from quorum.samples.write import atomic_file
 from quorum.terminal import say
 from quorum.training.settings import ModelSection
 
 EVALUATOR, COMPARISON = "evaluator", "comparison"
-SEQUENCE, CONTROL, SCORES = "sequence", "control", "scores"
-COMPARED = ((SEQUENCE, CONTROL), (SEQUENCE, GENERATOR), (CONTROL, GENERATOR))
 PLACED = {SEQUENCE: GENERATOR, EVALUATOR: EVALUATOR}  # stages whose models get a folder in that of the run
 TITLES = {SEQUENCE: "sequence", CONTROL: "control", GENERATOR: "first generator"}
-METRICS = ("pass", "mean", "maj1")  # greedy Pass@1 and Pass@N, the mean over samples, and Maj1@N
 
 
 def train(recipe: SequentialRecipe, folder: Path, *, overwrite: bool = False) -> Path:
@@ -61,6 +49,7 @@ def train(recipe: SequentialRecipe, folder: Path, *, overwrite: bool = False) ->
     for source in recipe.generator.data:
         check_source(source, held_out)
     read_examples(recipe.generator.examples, held_out=held_out)
+    read_examples(recipe.test.examples, held_out=held_out, solutions=recipe.test.solutions)
     for path in (recipe.samples.problems, *(recipe.evaluator.warmup.paths if recipe.evaluator.warmup else ())):
         check_apart(((row.id, row.problem) for row in read_problems([path])), held_out, name=str(path))
 
@@ -85,6 +74,8 @@ def _finish(recipe: SequentialRecipe, folder: Path, done: Mapping[str, StageResu
     generators = {SEQUENCE: folder / GENERATOR, CONTROL: done[CONTROL].output, GENERATOR: done[GENERATOR].output}
     best, reason = recommend({name: _validation_accuracy(model) for name, model in generators.items()})
     models = f"--generator {shlex.quote(str(generators[best]))} --evaluator {shlex.quote(str(folder / EVALUATOR))}"
+    if "table" in results:  # comparisons of earlier versions have none
+        say(f"\n{results['table']}\n")
     say(f"{results['conclusion']}\n{results['reranking']['conclusion']}\n{reason}")
     say(f"To solve problems:\n  quorum solve -i {shlex.quote(str(recipe.test.problems))} --limit 5 {models}")
     say(f"To serve the models:\n  quorum serve {models}")
@@ -126,7 +117,7 @@ def sequential_stages(recipe: SequentialRecipe) -> list[Stage]:
         CONTROL: generator_again(CONTROL, recipe.generator, recipe.again, generator),
         GENERATOR: generator,
     }
-    tests = {name: samples_stage(f"test-{name}", recipe.test, model, {}, greedy=True) for name, model in models.items()}
+    tests = _test_stages(recipe, models)
     tests[SCORES] = scores_stage(f"test-{SCORES}", tests[SEQUENCE], evaluator)
     comparison = Stage(
         name=COMPARISON,
@@ -138,16 +129,24 @@ def sequential_stages(recipe: SequentialRecipe) -> list[Stage]:
     return stages_for([comparison])
 
 
-def generator_again(
-    name: str, recipe: SsftRecipe, again: AgainSection, start: Stage, sources: Sources | None = None
-) -> Stage:
+def _test_stages(recipe: SequentialRecipe, models: Mapping[str, Stage]) -> dict[str, Stage]:
+    """Test samples of each model. Trained ones know their prompt, so one in the recipe is for the base model."""
+    test, base, stages = recipe.test, recipe.generator.model.from_, {}
+    if test.prompt is not None and base is not None:
+        stages[BASE] = samples_stage(f"test-{BASE}", test.model_copy(update={"num_samples": 1}), base, {}, greedy=True)
+        test = test.model_copy(update={"examples": None})
+    return {
+        name: samples_stage(f"test-{name}", test, model, {}, greedy=True) for name, model in models.items()
+    } | stages
+
+
+def generator_again(name: str, recipe: SsftRecipe, again: AgainSection, start: Stage) -> Stage:
     """Train a generator for some more steps.
 
     Args:
         recipe: of the first training.
         again: what differs from it.
         start: the model to start from: the evaluator, or for the control the first generator.
-        sources: inputs of the recipe. A `model.from` among them replaces `start`.
     """
     validation = recipe.validation and recipe.validation.model_copy(update={"every": again.validate_every})
     further = recipe.model_copy(
@@ -160,56 +159,4 @@ def generator_again(
             "run": recipe.run.model_copy(update={"max_steps": again.max_steps, "epochs": None}),
         }
     )
-    return training_stage(name, further, {"model.from": start, **(sources or {})})
-
-
-def compare_samples(settings: Mapping[str, Any], folder: Path) -> None:
-    """Write comparison.md and comparison.json.
-
-    Args:
-        settings: files by name: test samples of each generator, and those of the sequence with its evaluator's scores.
-
-    Source: arXiv:2310.10047, tables 2 and 3.
-    """
-    comparisons = [
-        replace(compare(settings[a], settings[b], strategy=METRICS), a=a, b=b, a_files=(), b_files=())
-        for a, b in COMPARED
-    ]
-    reranked = report(settings[SCORES], k=DEFAULT_K, top_n=DEFAULT_TOP_N, page_mb=0)
-    text, gain = conclusion(comparisons[0]), f"{findings.conclusion(reranked)}."
-    parts = [
-        text,
-        "# Reranking with the evaluator",
-        f"{gain} Samples of the {SEQUENCE}, scored by its evaluator:",
-        str(table(reranked)),
-        table_note(reranked),
-        *map(comparison_markdown, comparisons),
-    ]
-    with atomic_file(folder / "comparison.md") as file:
-        file.write("\n\n".join(part.rstrip("\n") for part in parts).encode() + b"\n")
-    content = {
-        "conclusion": text,
-        "reranking": {"conclusion": gain, "metrics": reranked.as_dict()["metrics"]},
-        "comparisons": [comparison.as_dict() for comparison in comparisons],
-    }
-    with atomic_file(folder / "comparison.json") as file:
-        file.write(json.dumps(content, ensure_ascii=False, indent=1, allow_nan=False).encode() + b"\n")
-
-
-def conclusion(compared: RunComparison) -> str:
-    """One sentence that says whether a beats b."""
-    a, b, verdicts = compared.a, compared.b, {m.verdict for m in compared.metrics}
-    if {"better", "worse"} <= verdicts:
-        text = f"The {a} is better than the {b} on some metrics and worse on others"
-    elif "better" in verdicts:
-        text = f"The {a} beats the {b}"
-    elif "worse" in verdicts:
-        text = f"The {a} loses to the {b}"
-    else:
-        text = f"No significant difference between the {a} and the {b}"
-    metrics = [
-        f"{title(m.name, m.n, m.k)} {points(m.difference)} points (95% interval {points(m.low)} to {points(m.high)}, "
-        f"{p_value(m.p_adjusted)})"
-        for m in compared.metrics
-    ]
-    return f"{text}, on {counted(compared.num_problems, 'test problem')}: {'; '.join(metrics)}."
+    return training_stage(name, further, {"model.from": start})

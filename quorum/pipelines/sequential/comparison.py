@@ -1,0 +1,118 @@
+"""What each stage of the sequence gains on the test problems."""
+
+import json
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from quorum.api.reports import compare, report
+from quorum.api.sample_data import grade_samples
+from quorum.pipelines.sequential.recipe import GENERATOR
+from quorum.reranking.display.names import title
+from quorum.reranking.display.numbers import counted, p_value, percent, points
+from quorum.reranking.display.tables import Table
+from quorum.reranking.estimators.estimates import estimate, with_greedy
+from quorum.reranking.report import findings
+from quorum.reranking.report.comparison import RunComparison, comparison_markdown
+from quorum.reranking.report.gains import gain
+from quorum.reranking.report.markdown import table, table_note
+from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
+from quorum.samples.write import atomic_file
+from quorum.types import FloatArray
+
+BASE, SEQUENCE, CONTROL, SCORES = "base", "sequence", "control", "scores"
+COMPARED = ((SEQUENCE, CONTROL), (SEQUENCE, GENERATOR), (CONTROL, GENERATOR))
+METRICS = ("pass", "mean", "maj1")  # greedy Pass@1 and Pass@N, the mean over samples, and Maj1@N
+# row -> (samples, metric, the row that it is compared with)
+STAGES = {
+    "base model, greedy": (BASE, "greedy", ""),
+    "SSFT, greedy": (GENERATOR, "greedy", "base model, greedy"),
+    "control, greedy": (CONTROL, "greedy", "SSFT, greedy"),
+    "sequence, greedy": (SCORES, "greedy", "control, greedy"),
+    "sequence, one sample": (SCORES, "mean", ""),
+    "majority vote": (SCORES, "maj1", "sequence, one sample"),
+    "weighted vote": (SCORES, "w.rr", "majority vote"),
+}
+
+
+def compare_samples(settings: Mapping[str, Any], folder: Path) -> None:
+    """Write comparison.md and comparison.json.
+
+    Args:
+        settings: files by name: test samples of each generator, and those of the sequence with its evaluator's scores.
+
+    Source: arXiv:2310.10047, tables 2 and 3.
+    """
+    comparisons = [
+        replace(compare(settings[a], settings[b], strategy=METRICS), a=a, b=b, a_files=(), b_files=())
+        for a, b in COMPARED
+    ]
+    reranked = report(settings[SCORES], k=DEFAULT_K, top_n=DEFAULT_TOP_N, page_mb=0)
+    text = conclusion(comparisons[0])
+    gained = " ".join([f"{findings.conclusion(reranked)}.", *findings.about_scores(reranked)])
+    stages = str(stage_table(settings))
+    parts = [
+        text,
+        "# What each stage gained",
+        stages,
+        "The control takes the sequence's extra steps, without its training as an evaluator. Unlike the intervals "
+        "below, these are not adjusted for several comparisons.",
+        "# Reranking with the evaluator",
+        f"{gained} Samples of the {SEQUENCE}, scored by its evaluator:",
+        str(table(reranked)),
+        table_note(reranked),
+        *map(comparison_markdown, comparisons),
+    ]
+    with atomic_file(folder / "comparison.md") as file:
+        file.write("\n\n".join(part.rstrip("\n") for part in parts).encode() + b"\n")
+    content = {
+        "conclusion": text,
+        "table": stages,
+        "reranking": {"conclusion": gained, "metrics": reranked.as_dict()["metrics"]},
+        "comparisons": [comparison.as_dict() for comparison in comparisons],
+    }
+    with atomic_file(folder / "comparison.json") as file:
+        file.write(json.dumps(content, ensure_ascii=False, indent=1, allow_nan=False).encode() + b"\n")
+
+
+def conclusion(compared: RunComparison) -> str:
+    """One sentence that says whether a beats b."""
+    a, b, verdicts = compared.a, compared.b, {m.verdict for m in compared.metrics}
+    if {"better", "worse"} <= verdicts:
+        text = f"The {a} is better than the {b} on some metrics and worse on others"
+    elif "better" in verdicts:
+        text = f"The {a} beats the {b}"
+    elif "worse" in verdicts:
+        text = f"The {a} loses to the {b}"
+    else:
+        text = f"No significant difference between the {a} and the {b}"
+    metrics = [
+        f"{title(m.name, m.n, m.k)} {points(m.difference)} points (95% interval {points(m.low)} to {points(m.high)}, "
+        f"{p_value(m.p_adjusted)})"
+        for m in compared.metrics
+    ]
+    return f"{text}, on {counted(compared.num_problems, 'test problem')}: {'; '.join(metrics)}."
+
+
+def stage_table(files: Mapping[str, Any]) -> Table:
+    """The accuracy after each stage and its paired gain, for the same files as in `compare_samples`."""
+    metrics = {name: accuracies(files[name]) for name in (BASE, GENERATOR, CONTROL, SCORES) if name in files}
+    values = {
+        row: metrics[name][metric] for row, (name, metric, _) in STAGES.items() if metric in metrics.get(name, {})
+    }
+    rows = []
+    for row, own in values.items():
+        other = STAGES[row][2]
+        is_paired = other in values and len(values[other]) == len(own)
+        rows.append([row, percent(float(own.mean())), *([gain(own, values[other]), other] if is_paired else ["", ""])])
+    return Table(["stage", "correct, %", "gain (95% interval)", "over"], rows)
+
+
+def accuracies(samples: Any) -> dict[str, FloatArray]:
+    """For each problem, the accuracy of `greedy`, of one sample (`mean`), and of each strategy with all samples."""
+    graded = grade_samples(samples).graded
+    sizes = sorted({1, min(len(problem.candidates) for problem in graded.problems)})
+    found = estimate(graded.problems, sample_sizes=sizes, ks=[DEFAULT_K], top_ns=[DEFAULT_TOP_N])
+    by_size = sorted(with_greedy(found, graded.greedy), key=lambda each: each.n)
+    return {"greedy" if each.estimator == "greedy" else each.name: each.values for each in by_size}
