@@ -66,11 +66,11 @@ def verdict_logit(engine: ReplyScorer, problem: str, solution: str) -> tuple[flo
 
     Source: arXiv:2310.10047, Eq. 7.
     """
-    message = PROMPTS["boxed"].replace(PLACEHOLDER, _as_text(problem))
-    logprobs, num_tokens = engine.reply_logprobs(message, _as_text(bare_solution(solution).lstrip()) + VERDICT, LABELS)
+    message = PROMPTS["boxed"].replace(PLACEHOLDER, as_text(problem))
+    logprobs, num_tokens = engine.reply_logprobs(message, as_text(bare_solution(solution).lstrip()) + VERDICT, LABELS)
     return None if logprobs is None else logprobs[0] - logprobs[1], num_tokens
 
 
-def _as_text(text: str) -> str:
+def as_text(text: str) -> str:
     """Break up tokens that would end the turn. `quoted` also changes `a<b`, which would then miss the cache."""
     return text.replace("<|", "< |")

@@ -1,7 +1,7 @@
 """The recipe for training an evaluator."""
 
 from pathlib import Path
-from typing import Literal, Self
+from typing import Any, Literal, Self
 
 from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
 
@@ -110,14 +110,34 @@ class EvaluatorRecipe(TrainingRecipe):
     added_layers: NonNegativeInt = Field(
         default=0, description="freeze the model and train this many new layers on top of it; 2 is enough"
     )
+    activated_lora: bool = Field(
+        default=False,
+        description="let `lora` act only on the verdict prompt, so that the model stays the generator, reads each "
+        "solution once, and scores its own samples from its cache",
+    )
     validation: RankingSection | None = Field(
         default=None, description="choose the best checkpoint; the last one is used if unset"
     )
     batch: MergedBatchSection = Field(default=MergedBatchSection(), description="tokens per step")
     length: LengthSection = Field(default=LengthSection(), description="candidates longer than the context")
 
+    @model_validator(mode="before")
+    @classmethod
+    def _fill_in_activated(cls, fields: Any) -> Any:
+        """Layers that recompute their activations ignore cached keys and values."""
+        if not isinstance(fields, dict) or not fields.get("activated_lora"):
+            return fields
+        run = fields.get("run")
+        if isinstance(run, dict | Section):
+            run = {**dict(run), "gradient_checkpointing": False}
+        return {**fields, "lora": fields.get("lora") or {}, "run": run}
+
     @model_validator(mode="after")
     def _check(self) -> Self:
+        if self.activated_lora and (self.warmup or self.loss.steps or self.loss.sequence_contrastive or self.loss.mle):
+            raise ValueError(
+                "`activated_lora` changes only the verdict: use margin, cross_entropy or listwise, without `warmup`"
+            )
         if self.model.from_ is None:
             raise ValueError("an evaluator starts from an existing model: set `model.from` to the generator's folder")
         if self.added_layers and self.lora is not None:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
+from quorum.evaluator.activated.training import ActivatedTraining, training_tokens
 from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.evaluator.scoring import VerdictModel
 from quorum.evaluator.training.added_layers import add_layers, freeze_below
@@ -24,6 +25,7 @@ from quorum.models.local.token_trees import NO_MERGING
 from quorum.models.model_folder import ModelCard, read_card
 from quorum.samples import write_rows
 from quorum.samples.fields.chat import bare_solution
+from quorum.training.disk import size_text
 from quorum.training.engine import learning_rate
 from quorum.training.examples import steps_between
 from quorum.training.models import model_source
@@ -83,7 +85,8 @@ class EvaluatorRun:
 def _prepare(recipe: EvaluatorRecipe, folder: RunFolder, process: Process) -> EvaluatorRun:
     assert recipe.model.from_ is not None
     tokenizer = load_tokenizer(model_source(recipe.model.from_))
-    verdict = VerdictTokens(tokenizer, audit_labels(tokenizer))
+    replies = training_tokens(recipe.model.from_, tokenizer) if recipe.activated_lora else None
+    verdict = replies or VerdictTokens(tokenizer, audit_labels(tokenizer))
     data = load_training_data(recipe)
     base = starting_model(recipe, tokenizer, process)
     if recipe.added_layers and recipe.added_layers == _added_before(recipe.model.from_):
@@ -94,10 +97,18 @@ def _prepare(recipe: EvaluatorRecipe, folder: RunFolder, process: Process) -> Ev
     session = start_session(recipe, folder, process, tokenizer=tokenizer, base=base)
     process.say(f"{session.num_parameters:,} parameters; scores {verdict.audit.to_json()['reads']}")
     process.say(summary(data.balance))
-    planner = Planner(recipe, session, verdict)
+    activated = None if replies is None else ActivatedTraining(session, replies)
+    planner = Planner(recipe, session, verdict, activated)
     main = planner.verdict(data.groups)
     warmup = None if recipe.warmup is None else planner.warmup(data.solutions)
     process.say("\n".join(phase.summary for phase in (warmup, main) if phase is not None))
+    if activated is not None:
+        held_out = (activated.trees(group.problem, _texts(group)) for group in data.validation.groups if group.is_mixed)
+        num_tokens = sum(main.plan.lengths) + sum(len(tree) for trees in held_out for tree in trees)
+        process.say(
+            f"the keys and values in states/ take up to {size_text(activated.disk_bytes(num_tokens))} more disk"
+        )
+        session = replace(session, save_adapters=activated.save)
     return EvaluatorRun(recipe, session, verdict, data, planner, warmup, main)
 
 
@@ -200,12 +211,18 @@ def _try_validation(run: EvaluatorRun) -> None:
 def _scores(run: EvaluatorRun, groups: Sequence[CandidateGroup]) -> Scores:
     session = run.session
     with live_model(session) as loaded:
+        if (activated := run.planner.activated) is not None:
+            return [activated.scores(g.problem, _texts(g), max_tokens=run.planner.max_tokens) for g in groups]
         cost = NO_MERGING if session.is_sharded else None
         reader = Reader(
             loaded.model, cost=cost, max_tokens=run.planner.max_tokens, tokens_per_batch=session.micro_tokens
         )
         model = VerdictModel(reader, loaded.tokenizer, audit=run.verdict.audit)
-        return [model.scores(group.problem, [bare_solution(c.text) for c in group.candidates]) for group in groups]
+        return [model.scores(group.problem, _texts(group)) for group in groups]
+
+
+def _texts(group: CandidateGroup) -> list[str]:
+    return [bare_solution(candidate.text) for candidate in group.candidates]
 
 
 def _write_held_out(run: EvaluatorRun, groups: Sequence[CandidateGroup], scores: Scores) -> None:
@@ -241,13 +258,13 @@ def aurocs(problems: ProblemScores) -> tuple[float, float]:
 
 
 def _card(run: EvaluatorRun, state: TrainingState) -> ModelCard:
-    loss = run.recipe.loss
+    loss, activated = run.recipe.loss, run.planner.activated
+    verdict = {"prompt": run.verdict.prompt.template, "label_audit": run.verdict.audit.to_json()}
     return make_card(
         run.recipe,
         state,
         kind="evaluator",
-        prompt=run.verdict.prompt.template,
-        label_audit=run.verdict.audit.to_json(),
+        **(verdict if activated is None else {"probed_model": activated.model}),
         figures={
             "balance": asdict(run.data.balance),
             **run.main.figures,

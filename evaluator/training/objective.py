@@ -11,7 +11,6 @@ the gradients of the passes add up to that of the unsplit problem.
 Shapes: V sums of log-probabilities of a problem (see `Item`), U nodes whose logits are computed, K reads.
 """
 
-import sys
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
@@ -25,17 +24,16 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from quorum.evaluator import losses
+from quorum.evaluator.activated.training import ActivatedTraining
 from quorum.evaluator.recipe import LossSection
 from quorum.evaluator.training.added_layers import FrozenStates
 from quorum.evaluator.training.items import Item
 from quorum.models.local.batches import logits_at
-from quorum.models.local.token_trees import Cost, IntArray, Tree, grow, partition, to_rows
+from quorum.models.local.token_trees import ONE_TREE, Cost, IntArray, Tree, grow, partition, to_rows
 from quorum.training.logprobs import override_forward, token_logprobs
 from quorum.training.session import Session
 from quorum.training.steps import own_passes, take_step
 from quorum.training.validation import in_lockstep
-
-ONE_TREE = Cost(per_token=1.0, per_pair=0.0, max_nodes=sys.maxsize)
 
 
 class TermCounts(NamedTuple):
@@ -94,6 +92,7 @@ class Objective:
         max_nodes: the longest row that the model can merge.
         frozen: keeps what the frozen layers compute, if problems are read more than once.
         only_labels: the tokens of the labels, if no term needs the logits of other tokens.
+        activated: lays out the passes of activated LoRA.
     """
 
     session: Session
@@ -103,6 +102,7 @@ class Objective:
     max_nodes: int
     frozen: FrozenStates | None = None
     only_labels: tuple[int, int] | None = None
+    activated: ActivatedTraining | None = None
 
     def rows(self, problems: Sequence[int]) -> list[TreeRow]:
         """The rows of a step.
@@ -201,7 +201,7 @@ class _Step:
 
     def _read(self, by_problem: Mapping[int, Sequence[TreeRow]]) -> dict[int, tuple[Tensor, IntArray]]:
         """One forward pass: what its rows add to each problem's sums, and how many reads each sum has in them."""
-        session, frozen = self._session, self._objective.frozen
+        frozen = self._objective.frozen
         trees: list[Tree] = []
         columns: list[IntArray] = []  # columns of (row, node, token, sum)
         sizes = [self._sizes[problem] for problem in by_problem]
@@ -212,15 +212,21 @@ class _Step:
                 columns.append(np.stack([np.full_like(reads[0], len(trees)), reads[0], reads[1], reads[2] + first]))
                 trees.append(tree)
         row_K, node_K, token_K, sum_K = np.concatenate(columns, axis=1)
-        device = session.process.device
-        inputs = to_rows(trees, device=device, dtype=session.dtype, width_multiple=session.width_multiple)
-        width = inputs.input_ids_RN.shape[1]
-        read = map(self._tensor, (*np.unique(row_K * width + node_K, return_inverse=True), token_K))
-        with nullcontext() if frozen is None else frozen.replayed(trees, width=width):
-            logprob_K = self._logprobs(*read, **inputs.inputs())  # type: ignore[arg-type]
+        inputs, places_RN = self._inputs(trees)
+        read = map(self._tensor, (*np.unique(places_RN[row_K, node_K], return_inverse=True), token_K))
+        with nullcontext() if frozen is None else frozen.replayed(trees, width=places_RN.shape[1]):
+            logprob_K = self._logprobs(*read, **inputs)
         sums = logprob_K.new_zeros(sum(sizes)).index_add(0, self._tensor(sum_K), logprob_K).split(sizes)  # type: ignore[no-untyped-call]
         num_reads = np.split(np.bincount(sum_K, minlength=sum(sizes)), np.cumsum(sizes))
         return dict(zip(by_problem, zip(sums, num_reads, strict=False), strict=True))
+
+    def _inputs(self, trees: Sequence[Tree]) -> tuple[dict[str, Any], IntArray]:
+        """The arguments of a forward pass, and the flat position of each tree's nodes in it."""
+        session = self._session
+        if self._objective.activated is not None:
+            return self._objective.activated.inputs(trees)
+        rows = to_rows(trees, device=session.process.device, dtype=session.dtype, width_multiple=session.width_multiple)
+        return rows.inputs(), np.arange(rows.input_ids_RN.numel()).reshape(len(trees), -1)
 
     def _logprobs(self, index_U: Tensor, where_K: Tensor, token_K: Tensor, **inputs: Any) -> Tensor:
         """The log-probability of each read, or its logit if only the difference between the two labels counts."""

@@ -9,6 +9,7 @@ import torch
 from torch import nn
 
 from quorum.errors import InputError
+from quorum.evaluator.activated.training import ActivatedTraining
 from quorum.evaluator.recipe import EvaluatorRecipe, LossSection
 from quorum.evaluator.training.added_layers import FrozenStates, bypass_layers
 from quorum.evaluator.training.data import without_too_long
@@ -17,7 +18,7 @@ from quorum.evaluator.training.items import Item, make_item
 from quorum.evaluator.training.objective import Layout, Objective, layout_of
 from quorum.evaluator.training.warmup import MinimalPairs
 from quorum.evaluator.verdict import VerdictTokens
-from quorum.models.local.token_trees import NO_MERGING, cost_of
+from quorum.models.local.token_trees import MAX_NODES, NO_MERGING, cost_of
 from quorum.training.examples import StepPlan, count_steps
 from quorum.training.logprobs import token_logprobs
 from quorum.training.models import context_length
@@ -58,10 +59,19 @@ class Phase:
 class Planner:
     """Plans the phases for a model that is ready to train. Each process tokenizes its share of the data."""
 
-    def __init__(self, recipe: EvaluatorRecipe, session: Session, verdict: VerdictTokens) -> None:
+    def __init__(
+        self,
+        recipe: EvaluatorRecipe,
+        session: Session,
+        verdict: VerdictTokens,
+        activated: ActivatedTraining | None = None,
+    ) -> None:
         self._recipe, self._session, self._verdict = recipe, session, verdict
         self._cost = cost_of(session.base) if recipe.batch.merge else NO_MERGING
         self.max_tokens = recipe.length.limit(context_length(session.base.config))
+        self.activated = activated
+        if activated is not None:  # its attention mask ignores sliding windows
+            self.max_tokens = min(self.max_tokens or MAX_NODES, MAX_NODES)
         self._pass_tokens = min(session.micro_tokens, -(-recipe.batch.tokens // session.process.num_ranks))
         _first_pass(session)
 
@@ -123,7 +133,13 @@ class Planner:
         frozen = self._frozen(num_steps, plan)
         return Phase(
             objective=Objective(
-                self._session, recipe.loss, layouts, lambda i: item_of(used[i][0]), self._cost.max_nodes, frozen
+                self._session,
+                recipe.loss,
+                layouts,
+                lambda i: item_of(used[i][0]),
+                self._cost.max_nodes,
+                frozen,
+                activated=self.activated,
             ),
             plan=plan,
             num_steps=num_steps,

@@ -27,6 +27,7 @@ from quorum.models.model_folder import (
     check_hub_model,
     check_kind,
     content_digest,
+    is_activated_lora,
     is_reranker_file,
     local_folder,
     read_card,
@@ -101,7 +102,7 @@ def load_evaluator(
         device: see `load_generator`.
         precision: of weights and computation; by default bf16 on a GPU, and fp32 on a CPU.
         calibrated: return calibrated probabilities if the model's card has a calibration.
-        generator: the engine that samples the solutions. `local` and a probe of the same model share it.
+        generator: the engine that samples the solutions. `local`, and a probe or adapters of the same model, share it.
 
     Raises:
         InputError: there is no such model, it was trained as a generator, or it takes no `precision`.
@@ -121,6 +122,16 @@ def load_evaluator(
         from quorum.evaluator.probe.model import Probe
 
         return Probe.from_folder(
+            Path(path), device=device, precision=precision, calibrated=calibrated, generator=generator
+        )
+    if is_activated_lora(Path(path)):
+        from quorum.evaluator.activated.model import load_activated
+
+        if step_score is not None:
+            raise no_steps(step_score, name)
+        if name.startswith(VLLM):
+            raise InputError(f"Quorum does not run activated LoRA on vLLM. Remove `{VLLM}`.")
+        return load_activated(
             Path(path), device=device, precision=precision, calibrated=calibrated, generator=generator
         )
     if name != EMBEDDED and not name.startswith(VLLM):

@@ -19,6 +19,7 @@ Kind = Literal["generator", "evaluator"]
 CARD = "quorum.json"
 RERANKER = "reranker"  # the `kind` in the file of a reranker, which is a model without a folder
 PROBE = "probe.safetensors"  # the weights of a probe, which reads another model
+ADAPTERS = "adapter_model.safetensors"  # those of activated LoRA, which does too
 MODEL_FILES = (  # configuration, tokenizer and weights; a folder may also hold samples, for example
     *("*config.json", "*.safetensors", "*.safetensors.index.json", "*.jinja", "chat_template.json"),
     *("tokenizer.json", "*_tokens*.json", "vocab.*", "merges.txt", "*.model", "*.tiktoken", "tekken.json"),
@@ -41,7 +42,7 @@ class ModelCard(BaseModel):
         score: "likelihood" for an evaluator that was trained only on correct solutions, and whose raw score is the
             solution's p(X | P); "steps" for a process reward model that writes a verdict on each step; None for the
             score of the verdict labels, Eq. 7.
-        probed_model: for a probe, the folder or hub name of the model that it reads; None for other evaluators.
+        probed_model: for a probe or activated LoRA, the folder or hub name of the model that it reads.
         label_audit: results of the label audit (evaluators).
         calibration: how raw scores become probabilities, and the thresholds for a given risk (evaluators).
         reward_format: the format in which a published reward model was calibrated. A calibration without it was made
@@ -75,6 +76,14 @@ def is_reranker_file(path: Path) -> bool:
         return f'"kind": "{RERANKER}"'.encode() in file.read(200)
 
 
+def is_activated_lora(folder: Path) -> bool:
+    return (folder / ADAPTERS).is_file() and (folder / CARD).is_file() and not (folder / "config.json").exists()
+
+
+def _reads_model(folder: Path) -> bool:
+    return (folder / PROBE).is_file() or is_activated_lora(folder)
+
+
 def local_folder(name: str, kind: Kind = "generator") -> Path | None:
     """The checked folder of a model; None for a name on the hub, which is NAME or OWNER/NAME.
 
@@ -89,7 +98,7 @@ def local_folder(name: str, kind: Kind = "generator") -> Path | None:
     if not looks_like_a_path and not os.path.exists(name):
         return None
     inside = (Path(name, part) for part in ("", "model", kind))
-    found = next((one for one in inside if (one / "config.json").is_file() or (one / PROBE).is_file()), Path(name))
+    found = next((one for one in inside if (one / "config.json").is_file() or _reads_model(one)), Path(name))
     check_model_folder(found)
     folder = Path(os.path.abspath(found))  # the same name however the path is written
     return folder.relative_to(Path.cwd()) if folder.is_relative_to(Path.cwd()) else folder
@@ -122,14 +131,14 @@ def check_hub_model(name: str) -> None:
 
 
 def check_model_folder(folder: Path) -> None:
-    """Check that a folder has a configuration, a tokenizer, and weights in safetensors, or a probe.
+    """Check that a folder has a configuration, a tokenizer, and weights in safetensors, or a probe or adapters.
 
     Raises InputError.
     """
     if not folder.is_dir():
         problem = "this is a file" if folder.exists() else "no such folder"
         raise InputError(f"{folder}: {problem}. Name a model folder.")
-    if (folder / PROBE).is_file():
+    if _reads_model(folder):
         return
     if not (folder / "config.json").is_file():
         raise InputError(

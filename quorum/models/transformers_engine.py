@@ -20,6 +20,7 @@ from quorum.models.local.batches import split_padded
 from quorum.models.local.decoding import BatchDecoder, common_prefix
 from quorum.models.local.generating import GenerateDecoder
 from quorum.models.local.kv_cache import ForwardPass, num_cached_layers, right_aligned, values_per_token
+from quorum.models.local.prefix_cache import PrefixCache
 from quorum.models.local.stepping import rejected, sample_in_steps
 from quorum.models.local.text_rows import PromptSamples, TextRow, TextRules
 from quorum.models.local.token_sampling import mixed_seeds
@@ -134,6 +135,12 @@ class TransformersEngine:
         self._max_samples = max_samples
         self._max_context: int | None = getattr(loaded.model.config.get_text_config(), "max_position_embeddings", None)
         self._kept: KeptValues | None = None
+        self._states: PrefixCache | None = None
+
+    def keep_states(self) -> PrefixCache:
+        """Keep the keys and values of the samples from now on, so that an evaluator can continue them."""
+        self._states = self._states or PrefixCache()
+        return self._states
 
     def keep_values(self) -> KeptValues:
         """Remember what a probe needs to score the solutions that are sampled from now on.
@@ -229,6 +236,7 @@ class TransformersEngine:
             max_samples=self._max_samples,
             solution_length=None if self._kept is None else partial(self._solution_length, params.stop_strings),
             prefix=prefix,
+            kept=self._states,
         )
 
     def _room(self, prompt: EncodedPrompt, params: SamplingParams) -> int:

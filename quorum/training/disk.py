@@ -42,6 +42,8 @@ def disk_space(session: Session, *, num_steps: int) -> DiskSpace:
     num_trained = sum(full_shape(each).numel() for each in session.engine.model.parameters() if each.requires_grad)
     weight_bytes = STATE_BYTES + (0 if session.deepspeed is None else session.dtype.itemsize)  # it saves both copies
     model = session.num_parameters * DTYPES[run.save_precision or "fp32"].itemsize
+    if session.save_adapters is not None:
+        model = num_trained * DTYPES["fp32"].itemsize
     return DiskSpace(
         checkpoints=min(num_checkpoints, NUM_KEPT + 1) * num_trained * weight_bytes,  # old ones go after the new one
         exports=min(num_validations, NUM_EXPORTS) * model,

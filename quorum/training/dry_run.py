@@ -198,7 +198,7 @@ def _savings(needs: TrainingEstimate, *, has_adapters: bool) -> Iterator[dict[st
     usual: dict[str, Any] = {}
     if session.settings.precision != "bf16":
         usual["run.precision"] = "bf16"
-    if not session.settings.gradient_checkpointing:
+    if not session.settings.gradient_checkpointing and session.save_adapters is None:
         usual["run.gradient_checkpointing"] = True
     if session.recipe.model.attention == "eager":
         usual["model.attention"] = "sdpa"
@@ -206,13 +206,14 @@ def _savings(needs: TrainingEstimate, *, has_adapters: bool) -> Iterator[dict[st
         usual["batch.micro_tokens"] = MICRO_TOKENS
     if usual:
         yield usual
+    can_shard = session.save_adapters is None
     zero = dict(session.deepspeed["zero_optimization"]) if session.deepspeed else {"stage": 2}
-    if session.process.num_ranks > 1 and zero["stage"] < 3:
+    if session.process.num_ranks > 1 and zero["stage"] < 3 and can_shard:
         zero["stage"] = 3
         yield {"run.deepspeed": {"zero_optimization": dict(zero)}}
     if rows > 1 and rows * width > SMALL_MICRO_TOKENS and needs.memory.activations > GIB:
         yield {"batch.micro_tokens": SMALL_MICRO_TOKENS}
-    for name, stage in (("offload_optimizer", 2), ("offload_param", 3))[has_adapters:]:
+    for name, stage in (("offload_optimizer", 2), ("offload_param", 3))[has_adapters:] if can_shard else ():
         zero |= {"stage": max(zero["stage"], stage), name: {"device": "cpu"}}
         yield {"run.deepspeed": {"zero_optimization": dict(zero)}}
 

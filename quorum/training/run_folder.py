@@ -129,6 +129,7 @@ class RunFolder:
         self.buffers = path / "buffers.jsonl"
         self.evaluations = path / "evaluations"
         self.report = path / "report"
+        self.states = path / "states"
 
 
 def run_training(

@@ -47,6 +47,7 @@ class Session:
         base: the transformers model, which the engine may wrap.
         engine: the model with its optimizer.
         num_busy: the number of processes with work in each of the first steps.
+        save_adapters: writes the trained weights to a folder, if they cannot be merged into the model.
     """
 
     recipe: TrainingRecipe
@@ -58,6 +59,7 @@ class Session:
     base: PreTrainedModel
     engine: Engine
     num_busy: list[int] = field(default_factory=list)
+    save_adapters: Callable[[dict[str, torch.Tensor], Path], None] | None = None
 
     @property
     def output_layer(self) -> nn.Module:
@@ -252,12 +254,15 @@ def export_weights(session: Session, folder: Path, *, card: ModelCard | None = N
     weights = session.engine.weights(torch.float32 if has_adapters else dtype, only_trained=has_adapters)
     if session.process.is_first:
         with atomic_folder(folder) as part:
-            if has_adapters:
+            if session.save_adapters is not None:
+                session.save_adapters(weights, part)
+            elif has_adapters:
                 save_merged(recipe, weights, session.tokenizer, part, dtype=dtype)
             else:
                 save_model(session.base, weights, session.tokenizer, part, dtype=dtype)
             del weights
-            check_export(part, _probe(session), is_rounded=torch.bfloat16 in (dtype, session.dtype))
+            if session.save_adapters is None:
+                check_export(part, _probe(session), is_rounded=torch.bfloat16 in (dtype, session.dtype))
             if card is not None:
                 write_card(card, part)
     session.process.wait_for_all()

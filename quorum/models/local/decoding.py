@@ -18,6 +18,7 @@ import torch
 from torch import Tensor
 
 from quorum.models.local.kv_cache import ForwardPass, RowCache, mean_values, right_aligned
+from quorum.models.local.prefix_cache import PrefixCache
 from quorum.models.local.text_rows import Draw, TextRow, TextRules
 from quorum.models.prompts import TokenIds, shared_length
 
@@ -43,6 +44,7 @@ class BatchDecoder:
         solution_length: how many of a text's tokens belong to the solution. If given, finished rows come with the
             values of these tokens.
         prefix: what all prompts begin with; see `common_prefix`.
+        kept: gets the keys and values of finished texts.
     """
 
     def __init__(
@@ -56,6 +58,7 @@ class BatchDecoder:
         max_samples: int,
         solution_length: Callable[[list[int]], int] | None = None,
         prefix: TokenIds = (),
+        kept: PrefixCache | None = None,
     ) -> None:
         self._forward, self._device, self._num_layers = forward, device, num_layers
         self._rules, self._solution_length = rules, solution_length
@@ -63,7 +66,7 @@ class BatchDecoder:
         self._waiting: list[TextRow] = []  # longest first
         self._rows: list[TextRow] = []
         self._cache = RowCache(num_layers, capacity=cache_tokens)
-        self._prefix = prefix
+        self._prefix, self._kept = prefix, kept
         self._prefix_cache: RowCache | None = None
 
     def add(self, row: TextRow) -> None:
@@ -180,6 +183,9 @@ class BatchDecoder:
                 else:
                     branch.values = self._values(index, num_cached, branch.tokens)
                     finished.append(branch)
+                    if self._kept is not None:
+                        tokens = (*row.source.prompt, *branch.tokens[:num_cached])
+                        self._kept.add(tokens, self._cache.last_states(index, len(tokens)))
         self._place(alive)
         return finished
 

@@ -142,6 +142,11 @@ class RowCache(Cache):
         last = slice(self.window.end - num_columns, self.window.end)
         return [layer.buffers[1][row, :, last] for layer in self._filled]
 
+    def last_states(self, row: int, num_columns: int) -> Tensor:
+        """A copy of a row's last keys and values, [layers, 2, heads, columns, width of a head]."""
+        last = slice(self.window.end - num_columns, self.window.end)
+        return torch.stack([torch.stack([buffer[row, :, last] for buffer in layer.buffers]) for layer in self._filled])
+
     def move(self, sources: list[int], targets: list[int], *, num_rows: int) -> None:
         """Copy rows over other rows, none of which is a source, and set the number of rows in use."""
         self.window.num_rows = num_rows

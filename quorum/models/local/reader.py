@@ -114,7 +114,7 @@ class Reader:
         index_U, where_K = np.unique(nodes_K, return_inverse=True)
         output_layer = self.model.get_output_embeddings()
         read_T = torch.from_numpy(np.unique(reads.token_K[here])).to(device)
-        with output_layer.register_forward_hook(partial(_unrounded, read_T), prepend=True):  # before ZeRO-3's own
+        with output_layer.register_forward_hook(partial(unrounded, read_T), prepend=True):  # before ZeRO-3's own
             logits_UV = logits_at(
                 self.model,
                 output_layer,
@@ -127,7 +127,7 @@ class Reader:
         return summed_logprobs(logits_UV, *tensors, num_sums=reads.num_sums)
 
 
-def _unrounded(tokens_T: Tensor, layer: Any, inputs: tuple[Tensor, ...], logits_UV: Tensor) -> Tensor:
+def unrounded(tokens_T: Tensor, layer: Any, inputs: tuple[Tensor, ...], logits_UV: Tensor) -> Tensor:
     """Compute the logits of some tokens again in fp32. In bf16 they are multiples of up to 1/8, so scores would tie."""
     if logits_UV.dtype == torch.float32 or type(layer) is not nn.Linear:
         return logits_UV

@@ -9,6 +9,7 @@ computed, K tokens whose log-probability is read (several may share a node), S s
 in the vocabulary.
 """
 
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any
@@ -80,6 +81,7 @@ class Cost:
 
 
 NO_MERGING = Cost(per_token=1.0, per_pair=0.0, max_nodes=0)
+ONE_TREE = Cost(per_token=1.0, per_pair=0.0, max_nodes=sys.maxsize)
 
 
 def grow(sequences: Sequence[TokenIds], *, cost: Cost, num_cached: int = 0) -> list[Tree]:

@@ -80,6 +80,10 @@ def check_stages(evaluator: EvaluatorRecipe, *, validation_samples: SamplesSecti
     """
     if evaluator.model.from_ != GENERATOR:
         raise ValueError("evaluator: remove `model`. The evaluator starts from the generator.")
+    if evaluator.activated_lora:
+        raise ValueError(
+            "evaluator: remove `activated_lora`. It leaves the generator as it is, so there is no sequence."
+        )
     if evaluator.data.paths != (Path(SAMPLES),):
         raise ValueError("evaluator: remove `data.paths`. The evaluator learns from `samples`.")
     if evaluator.validation is None:

@@ -1,0 +1,49 @@
+"""A solution as the generator's own reply, followed by the words on which the adapters act."""
+
+from collections.abc import Sequence
+from datetime import date
+from typing import Any
+
+from quorum.answers.extract import without_thinking
+from quorum.errors import InputError
+from quorum.evaluator.local import VERDICT, as_text
+from quorum.evaluator.verdict import VerdictQuestion, VerdictTokens, audit_labels, tokens_of
+from quorum.models.model_folder import ModelCard
+from quorum.models.prompts import TEMPLATE_OPTIONS, PromptEncoder, SolutionPrompt, uses_chat
+from quorum.models.protocols import SamplingParams
+
+INVOCATION = VERDICT.lstrip()  # the line breaks before it may share a token with the end of the solution
+
+
+class ReplyTokens(VerdictTokens):
+    """Tokenizes verdict prompts that begin like the generator's samples, and all end in the tokens `invocation`.
+
+    Args:
+        card: the generator's.
+        today: for chat templates that name the date.
+
+    Raises:
+        InputError: a label has several tokens.
+    """
+
+    def __init__(self, tokenizer: Any, card: ModelCard | None, *, today: date | None = None) -> None:
+        super().__init__(tokenizer, audit_labels(tokenizer))
+        if not self.audit.reads_logits:
+            raise InputError(
+                "activated_lora: this tokenizer splits the verdict labels. Use --set activated_lora=false."
+            )
+        self.invocation = tokens_of(tokenizer, INVOCATION, special=False)
+        self._asked = SolutionPrompt.from_card(card)
+        self._encoder = PromptEncoder(tokenizer, chat=uses_chat(tokenizer, card))
+        options = {"enable_thinking": False, **({} if today is None else {"strftime_now": today.strftime})}
+        self._params = SamplingParams(extra_body={TEMPLATE_OPTIONS: options})
+
+    def questions(self, problem: str, solutions: Sequence[str]) -> list[VerdictQuestion]:
+        prompt = self._encoder.encode(self._asked.request(as_text(problem), ()), self._params).tokens
+        replies = (as_text(without_thinking(text)) + VERDICT.removesuffix(INVOCATION) for text in solutions)
+        return [
+            VerdictQuestion(
+                prompt + tokens_of(self.tokenizer, reply, special=False) + self.invocation, self.audit.tokens
+            )
+            for reply in replies
+        ]
