@@ -41,6 +41,7 @@ from quorum.problems.templates import PROMPTS
 from quorum.runs.batches import here, in_threads
 from quorum.runs.gpus import num_processes
 from quorum.runs.ranks import is_first, run_on_ranks
+from quorum.runs.shards import recorded_settings
 from quorum.samples import read_rows
 from quorum.samples.by_problem import StoredRows
 from quorum.samples.write import atomic_folder
@@ -56,6 +57,7 @@ VLLM_HELP = (
     "options of vLLM, such as {max_model_len: 8192}, or false for transformers; by default vLLM if it is installed and "
     "there is a GPU"
 )
+SHORT_TOKENS, SHORT_FACTOR = 64, 8  # such short samples get larger batches, or a batch would be mostly its slow end
 # Settings of `run` that depend on the device if they are unset, with the values that name a stage's folder then
 BY_DEVICE = {"precision": "fp32", "save_precision": "fp32", "gradient_checkpointing": False}
 
@@ -199,6 +201,9 @@ def sample_problems(
     prompt = solution_prompt_of(card, options)
     prompt = prompt.with_examples(plan.prompt.examples)
     plan = replace(plan, prompt=prompt, params=with_stop(plan.params, model, prompt, options))
+    if plan.problems_per_call is None and 0 < (plan.params.max_tokens or 0) <= SHORT_TOKENS:
+        as_begun = recorded_settings(output).get("problems_per_call")
+        plan = replace(plan, problems_per_call=as_begun or SHORT_FACTOR * plan.problems_per_batch)
     in_vllm = preferring_vllm(model, vllm) if _is_plain_model(model) else None
     progress = Progress(len(problems) * plan.rows_per_problem, unit, doing="sampling")
     with worker_backend(in_vllm or model) as backend, progress:

@@ -115,7 +115,7 @@ class RoundSamplesSection(PromptOptions):
         default=None, description="solved problems to put before each problem, in samples and in training"
     )
     problems_per_call: PositiveInt | None = Field(
-        default=None, description="problems per batch, which a crash may lose; default: 32, or enough for 512 samples"
+        default=None, description="problems per batch, which a crash may lose; 32 or more if unset"
     )
     vllm: VllmOptions = Field(default=None, description=VLLM_HELP)
 
