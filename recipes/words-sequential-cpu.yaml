@@ -1,3 +1,7 @@
+# Training in sequence (arXiv:2310.10047) on two cores of a CPU; docs/results.md has what it gains:
+#   quorum train sequential --config words-sequential-cpu -o runs/words
+# The model learns to answer short word problems with programs such as `answer=86-49`, which take few tokens.
+# Most of the problems are ASDiv's, whose licence excludes commercial use.
 generator:
   model: {from: HuggingFaceTB/SmolLM2-135M}
   lora: {rank: 32, alpha: 32}
@@ -11,7 +15,7 @@ validation_samples: {problems: "words:validation", num_samples: 16, temperature:
 evaluator:
   lora: {rank: 32, alpha: 32}
   data: {max_candidates: 4}
-  loss: {margin: 1.0}
+  loss: {margin: 1.0}  # or {cross_entropy: 1.0}
   validation: {every: null}
   batch: {tokens: 512}
   optimizer: {lr: 5.0e-4, schedule: linear, warmup_steps: 10}

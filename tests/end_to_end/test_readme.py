@@ -5,11 +5,10 @@
 | `pip install` | it installs only Quorum, into a folder |
 | `make` | `make demo` uses this test's installation; `make test`, which CI has run before, is only planned |
 | the model `local` | the embedded models stand in, so the response's scores are replayed |
-| `train` | a small pretrained model takes a few steps, as in `test_paper_recipes.py` |
+| `train` | it takes a few steps on a few problems; `test_learning.py` checks that they learn |
 """
 
 import contextlib
-import itertools
 import json
 import os
 import re
@@ -21,8 +20,6 @@ from pathlib import Path
 import httpx2 as httpx
 import pytest
 
-from lab.gpu_check.short_runs import train_command
-from lab.gpu_check.sizes import for_cpu
 from tests.chat_server import serving
 from tests.conditions import needs_bubblewrap
 from tests.end_to_end.test_examples import ROOT, SERVER, blocks, run_program, run_python
@@ -31,6 +28,18 @@ from tests.end_to_end.test_paper_recipes import pytestmark as needs_models
 from tests.public_sets import write_public_sets
 
 pytestmark = [needs_models, needs_bubblewrap, pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs git")]
+SHORT = [
+    f"generator.model.from={BASE}",
+    "generator.run={max_steps: 12}",
+    "generator.batch.tokens=256",
+    "generator.optimizer.warmup_steps=0",
+    "generator.validation=null",
+    "samples.limit=24",
+    "evaluator.run={max_steps: 1}",
+    "evaluator.validation=null",
+    "again.max_steps=1",
+    "test.limit=2",
+]
 
 
 def run(*words):
@@ -61,11 +70,7 @@ class Reader:
             case ["quorum", "serve", *arguments]:
                 self.url = self.servers.enter_context(serving(*arguments, "--port", "0", "--n", "8"))
             case ["quorum", "train", "sequential", *arguments]:
-                short = train_command(
-                    "math-sequential", "24gb", for_cpu("math-sequential", str(BASE), has_adapters=True)
-                )
-                changes = [word for pair in itertools.pairwise(short) if pair[0] == "--set" for word in pair]
-                run("quorum", "train", "sequential", *arguments, *changes)
+                run("quorum", "train", "sequential", *arguments, *(f"--set={setting}" for setting in SHORT))
             case words:
                 self.reply = run(*words)
 
@@ -91,10 +96,8 @@ def test_the_readme_runs_from_top_to_bottom(tmp_path, tmp_path_factory, monkeypa
     monkeypatch.setenv("XDG_CACHE_HOME", str(hub / "cache"))
     monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}")
     monkeypatch.setenv("HF_DATASETS_CACHE", str(hub / "datasets"))
-    (downloads := hub / "cache" / "quorum" / "problems").mkdir(parents=True)
-    with contextlib.chdir(hub):
-        for name, split in (("math", "train"), ("math500", "test")):
-            run("quorum", "data", name, "--split", split, "-o", str(downloads / f"{name}-{split}.jsonl"))
+    with contextlib.chdir(hub):  # fills the cache from the sets in this folder
+        run("quorum", "train", "sequential", "--config=words-sequential-cpu", f"--set={SHORT[0]}", "--dry-run")
     (tmp_path / "venv").symlink_to(sys.prefix)
     run("git", "clone", ROOT.as_uri(), str(tmp_path / "quorum"))
     monkeypatch.chdir(tmp_path / "quorum")
@@ -110,4 +113,4 @@ def test_the_readme_runs_from_top_to_bottom(tmp_path, tmp_path_factory, monkeypa
             else:
                 for command in re.split(r"\n| && ", source.strip()):
                     reader.type(command)
-    assert Path("runs/math/comparison.md").is_file()
+    assert "base model, greedy" in Path("runs/words/comparison.md").read_text()
