@@ -71,7 +71,9 @@ def subsets() -> Iterator[str]:
     }
     rows, table = [list(read_rows([FILES[name]])) for name in (BASE, GENERATOR, SCORES)], []
     for name, is_chosen in chosen.items():
-        base, first, last = (accuracies(list(filter(is_chosen, own))) for own in rows)
+        base, first, last = (
+            accuracies([row.model_dump(exclude_unset=True) for row in own if is_chosen(row)]) for own in rows
+        )
         pairs = ((first["greedy"], base["greedy"]), (last["maj1"], last["mean"]), (last["w.rr"], last["maj1"]))
         table.append([name, f"{len(base['greedy']):,}", *(gain(*pair) for pair in pairs)])
     yield from str(Table(["problems", "number", "SSFT", "majority vote", "weighted vote"], table)).splitlines()
@@ -87,7 +89,7 @@ def scores() -> Iterator[str]:
     }
     rows, columns = list(read_rows([FILES[SCORES]])), []
     for score in kinds.values():
-        scored = [row.model_copy(update={"reward_model_score": score(row)}) for row in rows]
+        scored = [row.model_dump(exclude_unset=True) | {"reward_model_score": score(row)} for row in rows]
         found, quality = accuracies(scored), score_quality(grade_samples(scored).graded.problems)
         assert quality is not None
         auroc = "{:.2f} ({:.2f} to {:.2f})".format(quality.auroc_within, *quality.intervals["auroc_within"])

@@ -20,6 +20,7 @@ from pathlib import Path
 import httpx2 as httpx
 import pytest
 
+from lab.studies.words import stages
 from tests.chat_server import serving
 from tests.conditions import needs_bubblewrap
 from tests.end_to_end.test_examples import ROOT, SERVER, blocks, run_program, run_python
@@ -114,3 +115,7 @@ def test_the_readme_runs_from_top_to_bottom(tmp_path, tmp_path_factory, monkeypa
                 for command in re.split(r"\n| && ", source.strip()):
                     reader.type(command)
     assert "base model, greedy" in Path("runs/words/comparison.md").read_text()
+
+
+def test_its_table_is_that_of_the_recorded_run():
+    assert "\n".join(stages()) in (ROOT / "README.md").read_text(encoding="utf-8")

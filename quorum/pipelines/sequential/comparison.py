@@ -50,7 +50,7 @@ def compare_samples(settings: Mapping[str, Any], folder: Path) -> None:
     ]
     reranked = report(settings[SCORES], k=DEFAULT_K, top_n=DEFAULT_TOP_N, page_mb=0)
     text = conclusion(comparisons[0])
-    gained = " ".join([f"{findings.conclusion(reranked)}.", *findings.about_scores(reranked)])
+    gained, ranking = f"{findings.conclusion(reranked)}.", " ".join(findings.about_scores(reranked))
     stages = str(stage_table(settings))
     parts = [
         text,
@@ -62,13 +62,14 @@ def compare_samples(settings: Mapping[str, Any], folder: Path) -> None:
         f"{gained} Samples of the {SEQUENCE}, scored by its evaluator:",
         str(table(reranked)),
         table_note(reranked),
+        ranking,
         *map(comparison_markdown, comparisons),
     ]
     with atomic_file(folder / "comparison.md") as file:
         file.write("\n\n".join(part.rstrip("\n") for part in parts).encode() + b"\n")
     content = {
         "conclusion": text,
-        "table": stages,
+        "summary": f"{stages}\n\n{ranking}",
         "reranking": {"conclusion": gained, "metrics": reranked.as_dict()["metrics"]},
         "comparisons": [comparison.as_dict() for comparison in comparisons],
     }

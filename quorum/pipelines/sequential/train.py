@@ -74,9 +74,8 @@ def _finish(recipe: SequentialRecipe, folder: Path, done: Mapping[str, StageResu
     generators = {SEQUENCE: folder / GENERATOR, CONTROL: done[CONTROL].output, GENERATOR: done[GENERATOR].output}
     best, reason = recommend({name: _validation_accuracy(model) for name, model in generators.items()})
     models = f"--generator {shlex.quote(str(generators[best]))} --evaluator {shlex.quote(str(folder / EVALUATOR))}"
-    if "table" in results:  # comparisons of earlier versions have none
-        say(f"\n{results['table']}\n")
-    say(f"{results['conclusion']}\n{results['reranking']['conclusion']}\n{reason}")
+    summary = results.get("summary", results["reranking"]["conclusion"])  # comparisons of earlier versions have none
+    say(f"\n{summary}\n{results['conclusion']}\n{reason}")
     say(f"To solve problems:\n  quorum solve -i {shlex.quote(str(recipe.test.problems))} --limit 5 {models}")
     say(f"To serve the models:\n  quorum serve {models}")
 
