@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+import pytest
+
 from quorum.config import load_recipe
 from quorum.models.model_folder import read_card
 from quorum.pipelines.sequential.recipe import SequentialRecipe
@@ -35,7 +37,8 @@ def figures(name, *settings):
     return read_card(done[name].output).figures
 
 
-def test_each_training_learns_from_real_problems():
+@pytest.fixture(scope="module", autouse=True)
+def shortest_problems(public_sets):  # noqa: F811
     whole = with_problem_files(load_recipe(SequentialRecipe, RECIPE))
     for name, section, number in (("train", whole.samples, 200), ("validation", whole.validation_samples, 80)):
         rows = (
@@ -43,8 +46,12 @@ def test_each_training_learns_from_real_problems():
         )
         shortest = sorted(rows, key=lambda row: len(row.problem))[:number]
         Path(f"{name}.jsonl").write_text("".join(row.to_json() + "\n" for row in shortest))
-    accuracy = figures("generator")["validation_accuracy"]
-    losses = ("margin", "cross_entropy")
-    aurocs = [figures("evaluator", f"evaluator.loss={{{loss}: 1.0}}")["validation_auroc_within"] for loss in losses]
-    assert accuracy > 0.4  # the right numbers with a random operation would give a quarter
-    assert min(aurocs) > 0.62  # chance is 0.5, with a standard error of about 0.04
+
+
+def test_ssft_learns():
+    assert figures("generator")["validation_accuracy"] > 0.4  # the right numbers with a random operation give 0.25
+
+
+@pytest.mark.parametrize("loss", ["margin", "cross_entropy"])
+def test_the_evaluator_learns(loss):
+    assert figures("evaluator", f"evaluator.loss={{{loss}: 1.0}}")["validation_auroc_within"] > 0.62
