@@ -119,7 +119,7 @@ def _math(record: ProblemRecord) -> ProblemFields:
     problem, solution = text_field(record, "problem"), text_field(record, "solution")
     answer = _boxed_reference(problem, solution)
     if answer is None:
-        raise ValueError(f"`solution` must have an answer in \\boxed{{}}; got {shown(solution[-60:])}")
+        raise ValueError(f"`solution` must have an answer in \\boxed{{}}; got {shown(solution[-45:])}")
     return _with_rest({"problem": problem, "expected_answer": answer, "solution": solution}, record)
 
 

@@ -54,4 +54,4 @@ def test_ssft_learns():
 
 @pytest.mark.parametrize("loss", ["margin", "cross_entropy"])
 def test_the_evaluator_learns(loss):
-    assert figures("evaluator", f"evaluator.loss={{{loss}: 1.0}}")["validation_auroc_within"] > 0.62
+    assert figures("evaluator", f"evaluator.loss={{{loss}: 1.0}}")["validation_auroc_within"] > 0.62  # untrained: 0.57
