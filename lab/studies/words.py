@@ -92,6 +92,7 @@ def scores() -> Iterator[str]:
         scored = [row.model_dump(exclude_unset=True) | {"reward_model_score": score(row)} for row in rows]
         found, quality = accuracies(scored), score_quality(grade_samples(scored).graded.problems)
         assert quality is not None
+        assert quality.auroc_within is not None
         auroc = "{:.2f} ({:.2f} to {:.2f})".format(quality.auroc_within, *quality.intervals["auroc_within"])
         columns.append([auroc, *(gain(found[name], found["maj1"]) for name in STRATEGIES)])
     names = ["AUROC within problems", *(stem(name, DEFAULT_K) for name in STRATEGIES)]
