@@ -124,7 +124,7 @@ class EvaluatorRecipe(TrainingRecipe):
     @model_validator(mode="before")
     @classmethod
     def _fill_in_activated(cls, fields: Any) -> Any:
-        """Layers that recompute their activations ignore cached keys and values."""
+        """Turn on `lora`, and turn off gradient checkpointing, which ignores cached keys and values."""
         if not isinstance(fields, dict) or not fields.get("activated_lora"):
             return fields
         run = fields.get("run")

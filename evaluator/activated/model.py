@@ -68,11 +68,12 @@ class ActivatedModel(VerdictModel):
 
     def logprobs(self, problem: str, solutions: Sequence[str]) -> list[LabelLogprobs | None]:
         texts = [question.tokens for question in self.verdict.questions(problem, solutions)]
-        found = {tokens: self._logprobs(tokens) for tokens in dict.fromkeys(texts) if self.reader.fits([tokens])}
+        head = self.verdict.head(problem)
+        found = {tokens: self._logprobs(tokens, head) for tokens in dict.fromkeys(texts) if self.reader.fits([tokens])}
         return [found.get(tokens) for tokens in texts]
 
     @torch.inference_mode()
-    def _logprobs(self, tokens: TokenIds) -> LabelLogprobs:
+    def _logprobs(self, tokens: TokenIds, head: TokenIds) -> LabelLogprobs:
         model, frozen = self.reader.model, tokens[: -len(self.verdict.invocation)]
         known = self._cached.longest(frozen)
         cache = cache_of([] if known is None else [known], device=model.device, dtype=model.dtype)
@@ -85,8 +86,8 @@ class ActivatedModel(VerdictModel):
         with self._activated():
             logits_V = model(**inputs, logits_to_keep=1).logits[0, -1]
         self.reader.num_tokens += len(new)
-        if len(new) > 2 * len(self.verdict.invocation):  # a copy of a cached sample would only push out others
-            self._cached.add(frozen, states_of(cache)[..., : len(frozen), :])
+        if len(tokens) - len(new) < len(head):  # a whole solution would evict samples that are not scored yet
+            self._cached.add(head, states_of(cache, len(head)))
         correct, incorrect = logits_V.float().log_softmax(-1)[self._labels_2].tolist()
         return correct, incorrect
 

@@ -9,7 +9,7 @@ from quorum.errors import InputError
 from quorum.evaluator.local import VERDICT, as_text
 from quorum.evaluator.verdict import VerdictQuestion, VerdictTokens, audit_labels, tokens_of
 from quorum.models.model_folder import ModelCard
-from quorum.models.prompts import TEMPLATE_OPTIONS, PromptEncoder, SolutionPrompt, uses_chat
+from quorum.models.prompts import TEMPLATE_OPTIONS, PromptEncoder, SolutionPrompt, TokenIds, uses_chat
 from quorum.models.protocols import SamplingParams
 
 INVOCATION = VERDICT.lstrip()  # the line breaks before it may share a token with the end of the solution
@@ -38,8 +38,12 @@ class ReplyTokens(VerdictTokens):
         options = {"enable_thinking": False, **({} if today is None else {"strftime_now": today.strftime})}
         self._params = SamplingParams(extra_body={TEMPLATE_OPTIONS: options})
 
+    def head(self, problem: str) -> TokenIds:
+        """The generator's prompt, which all solutions of a problem share."""
+        return self._encoder.encode(self._asked.request(as_text(problem), ()), self._params).tokens
+
     def questions(self, problem: str, solutions: Sequence[str]) -> list[VerdictQuestion]:
-        prompt = self._encoder.encode(self._asked.request(as_text(problem), ()), self._params).tokens
+        prompt = self.head(problem)
         replies = (as_text(without_thinking(text)) + VERDICT.removesuffix(INVOCATION) for text in solutions)
         return [
             VerdictQuestion(

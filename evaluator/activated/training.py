@@ -9,6 +9,7 @@ import shutil
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -25,6 +26,7 @@ from quorum.models.loading import full_name
 from quorum.models.local.batches import logits_at
 from quorum.models.local.kv_cache import cache_argument, values_per_token
 from quorum.models.local.prefix_cache import cache_of, states_of
+from quorum.models.local.reader import unrounded
 from quorum.models.local.token_trees import MAX_NODES, ONE_TREE, IntArray, Tree, cost_of, grow, to_rows
 from quorum.models.model_folder import ADAPTERS, MODEL_FILES, check_kind, content_digest, read_card
 from quorum.samples.write import atomic_file
@@ -36,7 +38,6 @@ from quorum.training.session import Session
 MAX_BYTES, MIN_FREE_BYTES = 32 * GIB, 4 * GIB  # beyond these, solutions are read again in each epoch
 STORED = torch.bfloat16
 DAY = date(2026, 1, 1)  # with today's date in the chat template, a run would read everything again after midnight
-_WITHOUT = "Use --set activated_lora=false."
 
 
 def training_tokens(model: str, tokenizer: Any) -> ReplyTokens:
@@ -58,7 +59,9 @@ class ActivatedTraining:
         self._session, self._verdict, self._cost = session, verdict, cost_of(session.base)
         has_experts = any(weight.ndim > 2 for weight in session.base.parameters())
         if self._cost.max_nodes < MAX_NODES or has_experts:
-            raise InputError(f"activated_lora: {session.base.config.model_type} models are not supported. {_WITHOUT}")
+            raise InputError(
+                f"activated_lora: {session.base.config.model_type} models are not supported. Remove this setting."
+            )
         self.model = full_name(model_source(session.recipe.model.from_ or ""))
         is_hashed = Path(self.model).is_dir() and not session.process.is_dry
         self._version = content_digest(Path(self.model), patterns=MODEL_FILES) if is_hashed else self.model
@@ -103,8 +106,10 @@ class ActivatedTraining:
         for tree in self.trees(problem, fitting) if fitting else ():
             inputs, places = self.inputs([tree])
             ends_C = torch.from_numpy(places[0, [path[-1] for path in tree.paths]]).to(session.process.device)
-            logits_CV = logits_at(session.base, session.output_layer, ends_C, **inputs)
-            for member, pair in zip(tree.members, logits_CV[:, self._verdict.audit.first_tokens].tolist(), strict=True):
+            labels_2 = ends_C.new_tensor(self._verdict.audit.first_tokens)
+            with session.output_layer.register_forward_hook(partial(unrounded, labels_2)):
+                logits_CV = logits_at(session.base, session.output_layer, ends_C, **inputs)
+            for member, pair in zip(tree.members, logits_CV[:, labels_2].tolist(), strict=True):
                 scores[fitting[member]] = score_of(*pair)
         return [scores.get(text) for text in solutions]
 
@@ -142,4 +147,4 @@ class ActivatedTraining:
                 if hasattr(layer, "lora_A"):
                     stack.enter_context(override_forward(layer, layer.base_layer.forward))
             base.base_model(**rows.inputs(), use_cache=True, **{cache_argument(base): cache})
-        return states_of(cache).to("cpu", STORED)
+        return states_of(cache, len(tree)).to("cpu", STORED)

@@ -34,7 +34,7 @@ KEPT = {
     "language",
 }
 KEPT_SCORES = {"reward_model_score", "mean_token_prob"}
-SIMILAR = 0.4  # words that two problems share, of the words that either has
+SIMILAR = 0.4  # Jaccard similarity of the words of two problems
 STRATEGIES = ("rr.all", "rr.majk", "w.rr", "w.rr.majk", "maj1.topn")
 
 
@@ -60,6 +60,12 @@ def _words(text: str) -> set[str]:
 def stages() -> Iterator[str]:
     """The table that the run ends with."""
     yield from str(stage_table(FILES)).splitlines()
+
+
+def answered() -> Iterator[str]:
+    """Whether the base model fails only because of the format."""
+    has_answer = [row.predicted_answer is not None for row in read_rows([FILES[BASE]]) if row.sample == 1]
+    yield f"{sum(has_answer) / len(has_answer):.0%} of the base model's greedy programs give an answer."
 
 
 def subsets() -> Iterator[str]:
@@ -109,4 +115,4 @@ if __name__ == "__main__":
     parser.add_argument("run", nargs="?", type=Path)
     if folder := parser.parse_args().run:
         record(folder)
-    print("\n\n".join("\n".join(table()) for table in (stages, subsets, scores)))
+    print("\n\n".join("\n".join(table()) for table in (stages, answered, subsets, scores)))

@@ -19,7 +19,7 @@ Kind = Literal["generator", "evaluator"]
 CARD = "quorum.json"
 RERANKER = "reranker"  # the `kind` in the file of a reranker, which is a model without a folder
 PROBE = "probe.safetensors"  # the weights of a probe, which reads another model
-ADAPTERS = "adapter_model.safetensors"  # those of activated LoRA, which does too
+ADAPTERS = "adapter_model.safetensors"  # the weights of activated LoRA, without their base model
 MODEL_FILES = (  # configuration, tokenizer and weights; a folder may also hold samples, for example
     *("*config.json", "*.safetensors", "*.safetensors.index.json", "*.jinja", "chat_template.json"),
     *("tokenizer.json", "*_tokens*.json", "vocab.*", "merges.txt", "*.model", "*.tiktoken", "tekken.json"),

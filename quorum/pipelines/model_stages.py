@@ -57,7 +57,7 @@ VLLM_HELP = (
     "options of vLLM, such as {max_model_len: 8192}, or false for transformers; by default vLLM if it is installed and "
     "there is a GPU"
 )
-SHORT_TOKENS, SHORT_FACTOR = 64, 8  # such short samples get larger batches, or a batch would be mostly its slow end
+SHORT_TOKENS, SHORT_FACTOR = 64, 8  # short samples get larger batches, to spend less time on stragglers
 # Settings of `run` that depend on the device if they are unset, with the values that name a stage's folder then
 BY_DEVICE = {"precision": "fp32", "save_precision": "fp32", "gradient_checkpointing": False}
 
@@ -134,16 +134,14 @@ def _copy_or_link(source: str, target: str) -> None:
     shutil.copyfile(source, target)
 
 
-def samples_stage(
-    name: str, section: SamplesSection, model: Stage | Path | str, sources: Sources, *, greedy: bool = False
-) -> Stage:
+def samples_stage(name: str, section: SamplesSection, model: Stage | Path | str, *, greedy: bool = False) -> Stage:
     """Draw and grade samples of a generator.
 
     Args:
         model: a stage, a folder, or any name that `load_generator` accepts.
         greedy: also draw a greedy sample of each problem, for Pass@1.
     """
-    settings, inputs = _split_inputs(with_prompt_text(section), sources)
+    settings, inputs = _split_inputs(with_prompt_text(section), {})
     place, more = model_input(model)
     settings |= {"greedy": greedy, "model": place}
     work = partial(_draw_samples, vllm=settings.pop("vllm", None))  # the engine does not count as a change

@@ -58,7 +58,7 @@ def _solved(rows: Iterable[ProblemRow], calculations: Callable[[ProblemRow], str
 
 
 def _operations(program: str) -> list[str]:
-    """The program with one operation per line, and numbers in place of their names, which halves its tokens."""
+    """The program with one operation per line, and numbers in place of their names, to save tokens."""
     values: dict[str, str] = {}
     operations: list[str] = []
 

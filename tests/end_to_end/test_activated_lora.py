@@ -16,6 +16,7 @@ from quorum.cli import main
 from quorum.evaluator.activated import training
 from quorum.loading.models import load_evaluator, load_generator
 from quorum.models import SamplingParams
+from quorum.models.local import prefix_cache
 from quorum.models.model_folder import ADAPTERS, read_card
 from quorum.models.prompts import SolutionPrompt
 from quorum.samples import read_rows
@@ -76,6 +77,18 @@ def test_the_generator_stays_as_it_is_and_its_samples_are_not_read_again(held_ou
     assert shared.score(problem, texts) == pytest.approx(alone.score(problem, texts), abs=1e-5)
     assert shared.num_tokens <= len(set(texts)) * (len(shared.model.verdict.invocation) + 3) < alone.num_tokens
     assert sample() == texts
+
+
+def test_a_sample_that_is_read_again_evicts_no_other(held_out, monkeypatch):
+    monkeypatch.setattr(prefix_cache, "MAX_TEXTS", 3)
+    generator, problem = load_generator(str(MODEL), precision="fp32"), held_out[0].problem
+    evaluator = load_evaluator("run", generator=generator)
+    request = SolutionPrompt.from_card(read_card(MODEL)).request(problem, range(3))
+    texts = [completion.text for completion in generator.sample([request], SamplingParams(0.8, max_tokens=100))]
+    evaluator.score(problem, [f"{digit} + " * 20 for digit in "123"])
+    before = evaluator.num_tokens
+    evaluator.score(problem, texts)
+    assert evaluator.num_tokens - before <= len(set(texts)) * (len(evaluator.model.verdict.invocation) + 3)
 
 
 def test_a_killed_run_resumes_and_other_settings_read_nothing_again(monkeypatch):

@@ -127,7 +127,7 @@ class RowCache(Cache):
         window.start = min(before.start, window.start) if before.num_rows else window.start
 
     def start_with(self, prefix: "RowCache", lengths: Sequence[int]) -> None:
-        """Give each row that is being added so many first tokens of another cache's only row."""
+        """Copy the first `lengths[i]` tokens of a cached prefix into new row i."""
         window, width = self.window, max(lengths)
         for layer, other in zip(self._layers, prefix._layers, strict=True):
             if other.is_initialized and not layer.is_initialized:

@@ -26,6 +26,8 @@ class PrefixCache:
         self._lock = threading.Lock()
 
     def add(self, tokens: TokenIds, states: Tensor) -> None:
+        if states.nbytes > MAX_BYTES:
+            return
         with self._lock:
             self._texts.append((tokens, states.cpu()))
             while sum(kept.nbytes for _, kept in self._texts) > MAX_BYTES:
@@ -38,9 +40,9 @@ class PrefixCache:
         return max((states for states in found if states.numel()), key=Tensor.numel, default=None)
 
 
-def states_of(cache: DynamicCache) -> Tensor:
-    """The states of a cache's only row."""
-    return torch.stack([torch.cat([keys, values]) for keys, values, *_ in cache])
+def states_of(cache: DynamicCache, num_tokens: int) -> Tensor:
+    """A copy of the first states in a cache with one row."""
+    return torch.stack([torch.cat([k[..., :num_tokens, :], v[..., :num_tokens, :]]) for k, v, *_ in cache])
 
 
 def cache_of(rows: Sequence[Tensor], *, device: torch.device, dtype: torch.dtype) -> DynamicCache:

@@ -279,7 +279,7 @@ def _evaluation(recipe: SelfTrainingRecipe, name: str, section: SamplesSection, 
     if isinstance(model, str):  # is not trained, so it needs the prompt of the samples
         unset = [name for name in (*PromptOptions.model_fields, "examples") if getattr(section, name) is None]
         section = section.model_copy(update={name: getattr(recipe.sampling, name) for name in unset})
-    drawn = samples_stage(name, section, model, {}, greedy=not name.startswith(("validation", "seen")))
+    drawn = samples_stage(name, section, model, greedy=not name.startswith(("validation", "seen")))
     return _graded(recipe, drawn, section.problems)
 
 

@@ -8,12 +8,7 @@ from pathlib import Path
 from quorum.generator.ssft.data import check_source
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.models.model_folder import read_card
-from quorum.pipelines.model_stages import (
-    place_model,
-    samples_stage,
-    scores_stage,
-    training_stage,
-)
+from quorum.pipelines.model_stages import place_model, samples_stage, scores_stage, training_stage
 from quorum.pipelines.sequential.comparison import BASE, CONTROL, SCORES, SEQUENCE, compare_samples
 from quorum.pipelines.sequential.recipe import GENERATOR, SAMPLES, VALIDATION_SAMPLES, AgainSection, SequentialRecipe
 from quorum.pipelines.stages import Stage, StageResult, input_settings, run_stages, stages_for, start_pipeline
@@ -105,10 +100,10 @@ def recommend(accuracies: Mapping[str, float | None]) -> tuple[str, str]:
 def sequential_stages(recipe: SequentialRecipe) -> list[Stage]:
     """All stages in order. The last one measures what the evaluator adds, and compares the generators."""
     generator = training_stage(GENERATOR, recipe.generator, {})
-    sources = {"data.paths.0": samples_stage(SAMPLES, recipe.samples, generator, {})}
+    sources = {"data.paths.0": samples_stage(SAMPLES, recipe.samples, generator)}
     if recipe.evaluator.validation is not None:
         assert recipe.validation_samples is not None
-        validation = samples_stage(VALIDATION_SAMPLES, recipe.validation_samples, generator, {})
+        validation = samples_stage(VALIDATION_SAMPLES, recipe.validation_samples, generator)
         sources["validation.paths.0"] = validation
     evaluator = training_stage(EVALUATOR, recipe.evaluator, {**sources, "model.from": generator})
     models = {
@@ -132,11 +127,9 @@ def _test_stages(recipe: SequentialRecipe, models: Mapping[str, Stage]) -> dict[
     """Test samples of each model. Trained ones know their prompt, so one in the recipe is for the base model."""
     test, base, stages = recipe.test, recipe.generator.model.from_, {}
     if test.prompt is not None and base is not None:
-        stages[BASE] = samples_stage(f"test-{BASE}", test.model_copy(update={"num_samples": 1}), base, {}, greedy=True)
+        stages[BASE] = samples_stage(f"test-{BASE}", test.model_copy(update={"num_samples": 1}), base, greedy=True)
         test = test.model_copy(update={"examples": None})
-    return {
-        name: samples_stage(f"test-{name}", test, model, {}, greedy=True) for name, model in models.items()
-    } | stages
+    return {name: samples_stage(f"test-{name}", test, model, greedy=True) for name, model in models.items()} | stages
 
 
 def generator_again(name: str, recipe: SsftRecipe, again: AgainSection, start: Stage) -> Stage:

@@ -97,7 +97,7 @@ def test_a_later_setting_counts_only_if_it_is_used(monkeypatch: pytest.MonkeyPat
 def test_a_stage_changes_with_each_of_its_settings() -> None:
     section = check_recipe(SamplesSection, SAMPLES, "samples")
     hashes = {
-        stage_hash(samples_stage("samples", section.model_copy(update=change), "model", {}), {})
+        stage_hash(samples_stage("samples", section.model_copy(update=change), "model"), {})
         for change in ({}, {"solutions": "programs"}, {"temperature": 0.9}, {"seed": 1})
     }
     assert len(hashes) == 4
