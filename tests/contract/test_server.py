@@ -214,7 +214,7 @@ class TestOpenAI:
 
     def test_completion(self, openai_client: openai.OpenAI) -> None:
         found = openai_client.chat.completions.create(
-            model="gpt-4o", messages=[{"role": "user", "content": "What is 2 + 3?"}], n=6, temperature=0.6
+            model="gpt-4o", messages=[{"role": "user", "content": "What is 2 + 3?"}], n=6, temperature=0.6, seed=0
         )
         assert found.choices[0].message.content == "<b>so</b> it is\n#### 5"
         assert found.usage is not None
@@ -227,6 +227,7 @@ class TestOpenAI:
                 messages=[{"role": "system", "content": "Think."}, {"role": "user", "content": "What is 2 + 3?"}],
                 stream=True,
                 stream_options={"include_usage": True},
+                seed=0,
             )
         )
         texts = [chunk.choices[0].delta.content or "" for chunk in chunks if chunk.choices]

@@ -60,7 +60,7 @@ def test_three_commands_give_an_endpoint_that_saves_tokens(tmp_path, monkeypatch
                 whole = post(f"{url}/solve", {"question": "What is 12 times 12?", "stop": "none"})
                 chat = post(
                     f"{url}/v1/chat/completions",
-                    {"model": "quorum", "messages": [{"role": "user", "content": "What is 9 times 9?"}]},
+                    {"model": "quorum", "messages": [{"role": "user", "content": "What is 9 times 9?"}], "seed": 0},
                 )
             finally:
                 server.terminate()

@@ -54,7 +54,8 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
 
 def test_a_race_on_every_route(served: Served, capsys: pytest.CaptureFixture[str]) -> None:
     solved = served.post("/solve", question=QUESTION).json()
-    chat = served.post("/v1/chat/completions", model="any", messages=[{"role": "user", "content": QUESTION}]).json()
+    messages = [{"role": "user", "content": QUESTION}]
+    chat = served.post("/v1/chat/completions", model="any", messages=messages, seed=0).json()
     assert main(["solve", QUESTION, "--config", str(served.config), "--json"]) == 0
     for found in (solved, chat["quorum"], json.loads(capsys.readouterr().out)):
         assert (found["answer"], found["stopped"]) == ("42", "settled")
