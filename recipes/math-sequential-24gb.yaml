@@ -21,8 +21,8 @@ evaluator:  # `warmup: {}` adds a warm-up on minimal pairs, which the paper does
   lora: {rank: 64, alpha: 128}
   data: {pairs: 10}
   loss: {margin: 1.0}  # or {cross_entropy: 1.0}
-  validation: {every: 50}
-  batch: {tokens: 131072}
+  validation: {every: 200}
+  batch: {tokens: 32768}  # for a few hundred steps, as in words-sequential-cpu, where both losses learn
   length: {max_tokens: 2048, skip_too_long: true}
   optimizer: {lr: 1.0e-4, warmup_steps: 20}
   run: {epochs: 1}
