@@ -20,7 +20,7 @@ from pathlib import Path
 import httpx2 as httpx
 import pytest
 
-from lab.studies.words import stages
+from lab.studies.words.sequential import stages
 from tests.chat_server import serving
 from tests.conditions import needs_bubblewrap
 from tests.end_to_end.test_examples import ROOT, SERVER, blocks, run_program, run_python

@@ -80,7 +80,11 @@ def test_resumes_after_two_kills_with_the_same_results(folder: Path, capsys: pyt
     assert capsys.readouterr().out == captured.out
     assert results(folder) == after_kills
     assert len(after_kills) == 3 + 3 + 6 + 4  # what is in the folder, models, samples to evaluate, samples and kept
-    check(folder, json.loads(after_kills["analysis.json"]), capsys)
+    analysis = json.loads(after_kills["analysis.json"])
+    greedy = [next(m["value"] for m in each["test"] if m["estimator"] == "greedy") for each in analysis["rounds"]]
+    (line,) = (line for line in captured.err.splitlines() if "Pass@1, greedy" in line)
+    assert [float(cell) / 100 for cell in line.split("|")[2:5]] == pytest.approx(greedy, abs=1e-3)
+    check(folder, analysis, capsys)
 
 
 def check(folder: Path, analysis: dict[str, object], capsys: pytest.CaptureFixture[str]) -> None:

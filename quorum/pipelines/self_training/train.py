@@ -16,11 +16,10 @@ from quorum.pipelines.self_training.analysis import (
     analyse,
     best_round,
     best_trained_round,
-    conclusion,
     should_stop,
-    to_markdown,
     validation_accuracy,
 )
+from quorum.pipelines.self_training.markdown import by_round, conclusion, to_markdown
 from quorum.pipelines.self_training.plan import base_round, next_round, transfer_stage
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
 from quorum.pipelines.stages import Stage, run_stages, stages_for, start_pipeline
@@ -90,7 +89,7 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
         for name, content in (("analysis.md", to_markdown(analysis)), ("analysis.json", text)):
             with atomic_file(folder / name) as file:
                 file.write(content.encode())
-        say(conclusion(analysis))
+        say(f"{by_round(analysis)}\n\n{conclusion(analysis)}")
     return done[model.name].output if isinstance(model, Stage) else Path(model)
 
 

@@ -1,0 +1,82 @@
+"""Record the test samples of a run.
+
+    python -m lab.studies.words.record generator runs/words/stages/test-generator-*/samples.jsonl
+
+The records leave out the texts of the problems, because ASDiv has a stricter licence than Quorum.
+"""
+
+import argparse
+import re
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from quorum.answers import is_correct
+from quorum.pipelines.model_stages import SamplesSection
+from quorum.problems import read_problems
+from quorum.problems.named import with_problem_files
+from quorum.samples import Row, read_rows, write_rows
+
+Record = dict[str, Any]
+
+KEPT = {
+    "id",
+    "sample",
+    "expected_answer",
+    "generation",
+    "predicted_answer",
+    "symbolic_correct",
+    "temperature",
+    "language",
+}
+KEPT_IF_SCORED = {"reward_model_score", "mean_token_prob"}
+SIMILAR = 0.4  # Jaccard similarity of the words of two problems
+SUBSETS: dict[str, Callable[[Record], bool]] = {
+    "ASDiv": lambda row: row["id"].startswith("asdiv"),
+    "SVAMP": lambda row: not row["id"].startswith("asdiv"),
+    "unlike any in training": lambda row: row["is_new"],
+    "that subtracting fails": lambda row: not row["is_difference"],
+}
+
+
+def path_of(name: str) -> Path:
+    return Path(__file__).with_name("data") / f"{name}.jsonl.gz"
+
+
+def recorded(name: str) -> list[Record]:
+    return [row.model_dump(exclude_unset=True) for row in read_rows([path_of(name)])]
+
+
+def record(name: str, samples: Path) -> None:
+    """Keep the samples, with what `SUBSETS` needs to know about their problems."""
+    training = with_problem_files(SamplesSection(problems=Path("words:train"))).problems
+    learned, rows = [_words(row.problem) for row in read_problems([training])], list(read_rows([samples]))
+    about = {
+        row.id: {"problem": row.id, "is_new": _is_new(row, learned), "is_difference": _is_difference(row)}
+        for row in rows
+        if row.sample == 0
+    }
+    kept = KEPT if rows[0].reward_model_score is None else KEPT | KEPT_IF_SCORED
+    write_rows((Row.model_validate(row.model_dump(include=kept) | about[row.id]) for row in rows), path_of(name))
+
+
+def _is_new(row: Row, learned: list[set[str]]) -> bool:
+    own = _words(row.problem)
+    return all(len(own & other) < SIMILAR * len(own | other) for other in learned)
+
+
+def _words(text: str) -> set[str]:
+    return set(re.findall(r"[a-z]+", text.lower()))
+
+
+def _is_difference(row: Row) -> bool:
+    """Whether the answer is the difference of the last two numbers, which needs no reading."""
+    *_, a, b = 0.0, 0.0, *map(float, re.findall(r"\d+(?:\.\d+)?", row.problem))
+    return is_correct(str(round(abs(a - b), 6)), problem=row.problem, expected=row.expected_answer or "")
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("name", help="of a file in data/, without its endings")
+    parser.add_argument("samples", type=Path)
+    record(**vars(parser.parse_args()))
