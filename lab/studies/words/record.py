@@ -35,7 +35,7 @@ SUBSETS: dict[str, Callable[[Record], bool]] = {
     "ASDiv": lambda row: row["id"].startswith("asdiv"),
     "SVAMP": lambda row: not row["id"].startswith("asdiv"),
     "unlike any in training": lambda row: row["is_new"],
-    "that subtracting fails": lambda row: not row["is_difference"],
+    "not solved by subtracting": lambda row: not row["is_difference"],
 }
 
 

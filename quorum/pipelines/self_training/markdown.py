@@ -21,7 +21,7 @@ def to_markdown(analysis: Mapping[str, Any]) -> str:
         "on training problems minus Mean@1 on test problems.",
         "## Test problems by round",
         by_round(analysis),
-        "If Mean@1 rises and greedy answers do not improve, the model has only become surer of what it could do.",
+        "If Mean@1 rises and greedy answers do not improve, training has only sharpened the distribution.",
         f"## Test problems: round {analysis['compared_round']} compared with the base model",
         _changes_text(analysis["test"]),
     ]
