@@ -15,6 +15,7 @@ from typing import Any
 
 WORDS = "So we compute 12 * 7 = 84 , and then check the sum again . Wait , let me verify that step .".split()
 FAULT_AFTER = 3  # tokens
+TURNS_TO_HANDLER = 10  # of the event loop; Python 3.11 needs 3
 Body = dict[str, Any]
 
 
@@ -65,6 +66,10 @@ class StreamingServer:
             self.port = server.sockets[0].getsockname()[1]
             ready.set()
             await asyncio.to_thread(stop.wait)
+            # A connection that is accepted, but not yet with its handler, would never be closed.
+            asyncio.get_running_loop().remove_reader(server.sockets[0])
+            for _ in range(TURNS_TO_HANDLER):
+                await asyncio.sleep(0)
             server.close()
 
         thread = threading.Thread(target=lambda: asyncio.run(serve()))
