@@ -16,6 +16,7 @@ from quorum.generator.self_sampling.solution import SolutionSteps, TrainingProbl
 from quorum.models import Request, Sampler, SamplingParams
 from quorum.models.transformers_engine import TransformersEngine
 from quorum.seeds import sample_seed
+from quorum.training.merged_copy import merged_if_faster
 from quorum.training.session import Session
 from quorum.training.validation import live_model
 
@@ -57,7 +58,7 @@ class SolutionTokenizer:
 @contextlib.contextmanager
 def policy(session: Session) -> Iterator[Sampler]:
     """An engine that samples from the current weights. Every process must call this."""
-    with live_model(session) as loaded:
+    with live_model(session) as loaded, merged_if_faster(session):
         yield TransformersEngine(loaded, chat=False)
 
 

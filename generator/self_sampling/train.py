@@ -18,10 +18,11 @@ from torch import Tensor
 
 from quorum.errors import InputError
 from quorum.generator.self_sampling.buffers import OUTCOMES, Buffers, merge_files, owner
+from quorum.generator.self_sampling.evaluation import PassRates, evaluate
 from quorum.generator.self_sampling.exploring import Ids, SolutionTokenizer, explore, policy
 from quorum.generator.self_sampling.losses import problem_losses
 from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
-from quorum.generator.self_sampling.report import DRAWING, PassRates, evaluate, write_report
+from quorum.generator.self_sampling.report import DRAWING, write_report
 from quorum.generator.self_sampling.solution import TrainingProblem, load_training_problems
 from quorum.generator.validation import held_out_problems, ids_and_texts
 from quorum.models.loading import load_tokenizer
@@ -35,6 +36,7 @@ from quorum.samples import Row, write_rows
 from quorum.training.engine import learning_rate
 from quorum.training.examples import count_steps, mixture, steps_between
 from quorum.training.logprobs import completion_logprobs, input_of
+from quorum.training.merged_copy import merged_if_faster
 from quorum.training.models import context_length, model_config, model_source
 from quorum.training.passes import Units
 from quorum.training.preflight import TRIAL_TOKENS, preflight
@@ -267,7 +269,7 @@ def _evaluate(run: SelfSamplingRun, state: TrainingState, log: TrainingLog) -> T
     name = step_folder(session.folder.exports, state.step).name
 
     def results(own: Sequence[ProblemRow]) -> list[Any]:
-        with live_model(session, card=_card(run, state)) as loaded:
+        with live_model(session, card=_card(run, state)) as loaded, merged_if_faster(session):
             engine = TransformersEngine(loaded)
             rates, rows = evaluate(engine, own, section, run.prompt, kind=run.recipe.solutions, name=name)
         lines, size = [row.to_json() for row in rows], section.num_samples + 1

@@ -3,9 +3,9 @@
 from pathlib import Path
 
 from quorum.generator.self_sampling.buffers import Buffers
+from quorum.generator.self_sampling.evaluation import evaluate
 from quorum.generator.self_sampling.exploring import explore
 from quorum.generator.self_sampling.recipe import EvaluationSection, ExplorationSection, SelfSamplingRecipe
-from quorum.generator.self_sampling.report import evaluate
 from quorum.generator.self_sampling.solution import TrainingProblem
 from quorum.models.prompts import SolutionPrompt, solution_prompt
 from quorum.models.scripted import Script, ScriptedEngine
