@@ -18,7 +18,7 @@ from tests.sums import sums, write_problems
 from tests.tiny_models import save_tiny_model
 
 PAGE = (Path(__file__).parents[2] / "docs" / "training.md").read_text(encoding="utf-8")
-COMMANDS = re.findall(r"^```sh\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)[0].splitlines()
+COMMANDS = re.findall(r"^## Step by step\n\n```sh\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)[0].splitlines()
 RECIPES = dict(re.findall(r"^`(\w+\.yaml)`:\n\n```yaml\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL))
 # What suits a tiny model. The page's own changes come later, and win.
 TINY = {
