@@ -1,13 +1,15 @@
 """Record the test samples of a run.
 
     python -m lab.studies.words.record generator runs/words/stages/test-generator-*/samples.jsonl
+    python -m lab.studies.words.record buffers runs/self-sampling/buffers.jsonl
 
 The records leave out the texts of the problems, because ASDiv has a stricter licence than Quorum.
 """
 
 import argparse
+import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -60,6 +62,20 @@ def record(name: str, samples: Path) -> None:
     write_rows((Row.model_validate(row.model_dump(include=kept) | about[row.id]) for row in rows), path_of(name))
 
 
+def _found_programs(buffers: Path) -> Iterator[Row]:
+    """What self-sampling added to the buffers, each of which starts with the reference and the empty program."""
+    for buffer in map(json.loads, buffers.read_bytes().splitlines()):
+        (reference, *correct), partial = buffer["saved_fcp_programs"], buffer["saved_pcp_programs"][1:]
+        for number, text in enumerate([*correct, *partial]):
+            row = {"id": buffer["task_id"], "problem": buffer["task_id"], "sample": number, "generation": text}
+            is_renamed = _without_targets(reference).startswith(_without_targets(text))
+            yield Row.model_validate(row | {"symbolic_correct": number < len(correct), "is_renamed": is_renamed})
+
+
+def _without_targets(program: str) -> str:
+    return re.sub(r"(?m)^\w+=", "", program) + "\n"
+
+
 def _is_new(row: Row, learned: list[set[str]]) -> bool:
     own = _words(row.problem)
     return all(len(own & other) < SIMILAR * len(own | other) for other in learned)
@@ -79,4 +95,8 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("name", help="of a file in data/, without its endings")
     parser.add_argument("samples", type=Path)
-    record(**vars(parser.parse_args()))
+    args = parser.parse_args()
+    if args.name == "buffers":
+        write_rows(_found_programs(args.samples), path_of(args.name))
+    else:
+        record(args.name, args.samples)

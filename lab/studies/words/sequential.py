@@ -41,12 +41,17 @@ def subsets() -> Iterator[str]:
 
 
 def scores() -> Iterator[str]:
-    """Each strategy with the evaluator, and with scores that need no training."""
+    """Each strategy with both evaluators, and with scores that need no training.
+
+    The cross-entropy evaluator scored the problems with right and wrong samples. On the others, no score matters.
+    """
+    other = {(row["id"], row["sample"]): row["reward_model_score"] for row in recorded("cross_entropy")}
     kinds: dict[str, Callable[[Record], float | None]] = {
-        "evaluator": lambda row: row["reward_model_score"],
+        "margin": lambda row: row["reward_model_score"],
+        "cross-entropy": lambda row: other.get((row["id"], row["sample"]), 0.5),
         "token probability": lambda row: row.get("mean_token_prob"),
         "whole numbers": _is_count,
-        "evaluator and whole numbers": lambda row: _is_count(row) * row["reward_model_score"],
+        "margin and whole numbers": lambda row: _is_count(row) * row["reward_model_score"],
     }
     rows, columns = recorded(SCORES), []
     for score in kinds.values():
