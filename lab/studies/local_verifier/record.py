@@ -10,7 +10,8 @@ import argparse
 import json
 from collections import defaultdict
 from collections.abc import Iterator
-from itertools import islice
+from itertools import islice, product
+from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -21,8 +22,10 @@ from lab.studies.public_data.verified import VERDICTS_FILE
 from quorum.evaluator.local import verdict_logit
 from quorum.loading.generation import generation
 from quorum.loading.local import LOCAL
+from quorum.models.llama_cpp.server import NUM_SLOTS
 from quorum.models.llama_engine import LlamaEngine
 from quorum.models.options import GeneratorOptions
+from quorum.problems import ProblemRow
 from quorum.reranking.grading.grade import grade_rows
 from quorum.samples import Row, read_rows
 from quorum.seeds import sample_seed
@@ -84,34 +87,33 @@ def _read(engine: LlamaEngine, name: str, start: int) -> Iterator[Record]:
 
 def _written(engine: LlamaEngine, name: str, start: int) -> Iterator[Record]:
     asked, engine.keeps_cache = generation(LOCAL, GeneratorOptions()), True
-    for row in islice(problems(*name.split("-")), start, None):
-        request = asked.prompt.request(row.problem, [sample_seed(0, row.id, i) for i in range(NUM_SAMPLES)])
-        samples = [
-            {
-                "sample": completion.sample,
-                "generation": completion.text,
-                "finish_reason": completion.finish_reason,
-                "num_generated_tokens": completion.num_tokens,
-                **_verdict(engine, row.problem, completion.text),
-            }
-            for completion in engine.sample([request], asked.params)
-        ]
-        yield {"id": row.id, "problem": row.problem, "expected_answer": row.expected_answer, "samples": samples}
+
+    def sample(row: ProblemRow, number: int) -> dict[str, Any]:
+        request = asked.prompt.request(row.problem, [sample_seed(0, row.id, number)])
+        (completion,) = engine.sample([request], asked.params)
+        return {
+            "sample": number,
+            "generation": completion.text,
+            "finish_reason": completion.finish_reason,
+            "num_generated_tokens": completion.num_tokens,
+            **_verdict(engine, row.problem, completion.text),
+        }
+
+    rows = list(problems(*name.split("-")))[start:]
+    with ThreadPool(NUM_SLOTS) as pool:  # a thread for each slot keeps the batch full, and its sample in the cache
+        samples = pool.imap(lambda task: sample(*task), product(rows, range(NUM_SAMPLES)))
+        for row in rows:
+            record = {"id": row.id, "problem": row.problem, "expected_answer": row.expected_answer}
+            yield record | {"samples": list(islice(samples, NUM_SAMPLES))}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("sets", nargs="+", choices=SETS, help="several take turns")
+    parser.add_argument("sets", nargs="+", choices=SETS)
     names, engine = parser.parse_args().sets, LlamaEngine()
-    runs = {
-        name: (_read if name.partition("-")[0] in PUBLIC else _written)(engine, name, len(_records(name)))
-        for name in names
-    }
-    while runs:
-        for name in list(runs):
-            if (record := next(runs[name], None)) is None:
-                del runs[name]
-                continue
+    for name in names:
+        run = _read if name.partition("-")[0] in PUBLIC else _written
+        for record in run(engine, name, len(_records(name))):
             with (DATA / f"{name}.jsonl").open("a", encoding="utf-8") as file:
                 file.write(json.dumps(record) + "\n")
 
