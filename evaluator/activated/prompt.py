@@ -44,10 +44,12 @@ class ReplyTokens(VerdictTokens):
 
     def questions(self, problem: str, solutions: Sequence[str]) -> list[VerdictQuestion]:
         prompt = self.head(problem)
-        replies = (as_text(without_thinking(text)) + VERDICT.removesuffix(INVOCATION) for text in solutions)
-        return [
-            VerdictQuestion(
-                prompt + tokens_of(self.tokenizer, reply, special=False) + self.invocation, self.audit.tokens
-            )
-            for reply in replies
-        ]
+        return [VerdictQuestion(prompt + self._reply(text), self.audit.tokens) for text in solutions]
+
+    def _reply(self, solution: str) -> TokenIds:
+        """The tokens of the whole text, as other engines read it, unless they do not end in `invocation`."""
+        text = as_text(without_thinking(solution)) + VERDICT
+        tokens = tokens_of(self.tokenizer, text, special=False)
+        if tokens[-len(self.invocation) :] == self.invocation:
+            return tokens
+        return tokens_of(self.tokenizer, text.removesuffix(INVOCATION), special=False) + self.invocation

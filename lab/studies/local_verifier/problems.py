@@ -38,6 +38,12 @@ def problems(name: str, split: str) -> Iterator[ProblemRow]:
     return itertools.islice(usable, NUM_PROBLEMS)
 
 
+def originals(name: str, split: str) -> list[ProblemRow]:
+    """The same problems as they were published."""
+    ids = {row.id for row in problems(name, split)}
+    return [row for row in _shuffled(name, split) if row.id in ids]
+
+
 def _shuffled(name: str, split: str) -> Iterator[ProblemRow]:
     return read_problems([with_problem_files(_Named(problems=Path(f"{name}:{split}[0:]"))).problems])
 

@@ -9,7 +9,7 @@ For `gsm8k` and `math`, the model writes the solutions. Those of ChatGPT and Gem
 import argparse
 import json
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import islice, product
 from multiprocessing.pool import ThreadPool
 from pathlib import Path
@@ -39,12 +39,12 @@ Record = dict[str, Any]  # one problem, with its `samples`
 
 def recorded_rows(name: str) -> list[Row]:
     """The samples so far, each with its `logit`. That is None where no score can change the grade of a test problem."""
-    records = _records(name)
+    records = records_of(name)
     is_public = bool(records) and name.partition("-")[0] in PUBLIC
     texts = (
         {
             row.key: row.model_dump(include={"problem", "expected_answer", "generation"})
-            for rows in _public(name)
+            for rows in public_rows(name)
             for row in rows
         }
         if is_public
@@ -57,12 +57,29 @@ def recorded_rows(name: str) -> list[Row]:
     ]
 
 
-def _records(name: str) -> list[Record]:
+def right_and_wrong(rows: Sequence[Row]) -> Iterator[tuple[list[Row], list[Row]]]:
+    """The right and the wrong solutions of each problem that has both. Those without an answer are left out."""
+    by_key = {row.key: row for row in rows}
+    for problem in grade_rows(rows, workers=1).problems:
+        right, wrong = list[Row](), list[Row]()
+        for candidate, is_right in zip(problem.candidates, problem.is_right, strict=True):
+            if candidate.answer:
+                (right if is_right else wrong).append(by_key[problem.problem.id, candidate.sample])
+        if right and wrong:
+            yield right, wrong
+
+
+def records_of(name: str) -> list[Record]:
     path = DATA / f"{name}.jsonl"
     return [json.loads(line) for line in path.read_bytes().splitlines()] if path.exists() else []
 
 
-def _public(name: str) -> list[list[Row]]:
+def append(name: str, record: Record) -> None:
+    with (DATA / f"{name}.jsonl").open("a", encoding="utf-8") as file:
+        file.write(json.dumps(record) + "\n")
+
+
+def public_rows(name: str) -> list[list[Row]]:
     by_id = defaultdict(list)
     for row in read_rows([data_file(PUBLIC[name.partition("-")[0]])]):
         by_id[row.id].append(row)
@@ -76,7 +93,7 @@ def _verdict(engine: LlamaEngine, problem: str, solution: str) -> dict[str, Any]
 
 
 def _read(engine: LlamaEngine, name: str, start: int) -> Iterator[Record]:
-    for rows in _public(name)[start:]:
+    for rows in public_rows(name)[start:]:
         is_needed = name.endswith("train") or len(set(grade_rows(rows, workers=1).problems[0].is_right)) == 2
         verdicts = [_verdict(engine, row.problem, row.generation) if is_needed else {"logit": None} for row in rows]
         yield {
@@ -113,9 +130,8 @@ def main() -> None:
     names, engine = parser.parse_args().sets, LlamaEngine()
     for name in names:
         run = _read if name.partition("-")[0] in PUBLIC else _written
-        for record in run(engine, name, len(_records(name))):
-            with (DATA / f"{name}.jsonl").open("a", encoding="utf-8") as file:
-                file.write(json.dumps(record) + "\n")
+        for record in run(engine, name, len(records_of(name))):
+            append(name, record)
 
 
 if __name__ == "__main__":

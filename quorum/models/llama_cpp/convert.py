@@ -43,20 +43,29 @@ class StoredTensor:
 
     def converted(self, config: Mapping[str, Any]) -> NDArray[Any]:
         bits = np.fromfile(self.path, "<u2", math.prod(self.shape), offset=self.offset).reshape(self.shape)
-        heads = {"q_proj": config["num_attention_heads"], "k_proj": config["num_key_value_heads"]}
-        if num_heads := heads.get(self.name.split(".")[-2]):
-            # Rotary embeddings pair neighbouring rows in llama.cpp, and the two halves of a head in transformers.
-            bits = bits.reshape(num_heads, 2, -1, self.shape[1]).swapaxes(1, 2).reshape(self.shape)
+        bits = with_paired_rows(bits, self.name.removesuffix(".weight"), config)
         blocks = np.array_split(bits, 1 if bits.ndim == 1 else math.ceil(len(bits) / ROWS_AT_A_TIME))
         floats = ((block.astype("<u4") << 16).view("<f4") for block in blocks)  # bf16 is the upper half of fp32
         return np.concatenate([gguf.quants.quantize(block, self.quantization) for block in floats])
 
 
+def with_paired_rows(weight: NDArray[Any], layer: str, config: Mapping[str, Any]) -> NDArray[Any]:
+    """Rotary embeddings pair neighbouring rows in llama.cpp, and the two halves of a head in transformers."""
+    heads = {"q_proj": config["num_attention_heads"], "k_proj": config["num_key_value_heads"]}
+    if num_heads := heads.get(layer.rpartition(".")[2]):
+        return weight.reshape(num_heads, 2, -1, weight.shape[1]).swapaxes(1, 2).reshape(weight.shape)
+    return weight
+
+
+def tensor_names(config: Mapping[str, Any]) -> gguf.TensorNameMap:
+    architecture = next(key for key, name in gguf.MODEL_ARCH_NAMES.items() if name == config["model_type"])
+    return gguf.get_tensor_name_map(architecture, config["num_hidden_layers"])
+
+
 def write_gguf(folder: Path, path: Path) -> None:
     """Convert the model in a folder. The file appears only when it is complete."""
     config, tensors = json.loads((folder / "config.json").read_bytes()), list(_tensors(folder))
-    architecture = next(key for key, name in gguf.MODEL_ARCH_NAMES.items() if name == config["model_type"])
-    names = gguf.get_tensor_name_map(architecture, config["num_hidden_layers"])
+    names = tensor_names(config)
     unfinished = folder / path.name
     writer = gguf.GGUFWriter(unfinished, config["model_type"])
     _add_architecture(writer, config)

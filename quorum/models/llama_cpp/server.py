@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import weakref
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -26,17 +27,18 @@ class LlamaServer:
 
     Args:
         context: tokens of all running samples together.
+        adapters: GGUF files of LoRA, which a request names by their positions.
 
     Attributes:
         folder: through which the cache of a slot is copied to others.
     """
 
-    def __init__(self, model: Path, *, context: int) -> None:
+    def __init__(self, model: Path, *, context: int, adapters: Sequence[Path] = ()) -> None:
         self.api_key, self.url = secrets.token_urlsafe(24), ""
         self.budget = CacheBudget(context)
         self._settings: dict[str, Any] = {"model": str(model), "context": context, "key": self.api_key, "port": 0}
         self.folder = Path(tempfile.mkdtemp(prefix="quorum-slots-"))
-        self._settings |= {"folder": str(self.folder), "num_cores": num_workers()}
+        self._settings |= {"folder": str(self.folder), "num_cores": num_workers(), "adapters": list(map(str, adapters))}
         weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
         self._process: subprocess.Popen[bytes] | None = None
 
@@ -94,6 +96,7 @@ def _serve(settings: dict[str, Any]) -> None:
     params.load_mode = (
         xllamacpp.llama_load_mode.LLAMA_LOAD_MODE_NONE
     )  # a mapped file would stay beside repacked weights
+    params.lora_adapters = [xllamacpp.CommonAdapterLoraInfo(path, 0.0) for path in settings["adapters"]]
     params.ui, params.verbosity = False, 1
     params.slot_save_path, params.endpoint_slots = settings["folder"] + os.sep, True
     allowed = settings["num_cores"]

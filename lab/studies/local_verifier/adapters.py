@@ -1,0 +1,98 @@
+"""Record the verdicts of trained adapters at 4 bits, on problems with right and wrong solutions. The run resumes.
+
+    python -m lab.studies.local_verifier.adapters cross-entropy margin
+
+Each argument is a copy of the `model/` folder of a run of `recipe.yaml`. The logits are recorded under its name.
+"""
+
+import argparse
+import json
+import tempfile
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import gguf
+import numpy as np
+from safetensors.numpy import load_file
+from transformers import AutoConfig
+
+from lab.studies.local_verifier.record import SETS, append, recorded_rows, records_of, right_and_wrong
+from quorum.evaluator.local import verdict_logit
+from quorum.models.llama_cpp.client import LlamaClient
+from quorum.models.llama_cpp.convert import tensor_names, with_paired_rows
+from quorum.models.llama_cpp.server import LlamaServer
+from quorum.models.llama_engine import CONTEXTS, prepare
+from quorum.models.model_folder import ADAPTERS
+from quorum.models.remote.event_loop import run
+
+
+def write_adapter(folder: Path, path: Path) -> Path:
+    """Convert activated LoRA from PEFT's format to GGUF."""
+    lora = json.loads((folder / "adapter_config.json").read_bytes())
+    config = AutoConfig.from_pretrained(lora["base_model_name_or_path"]).to_dict()
+    writer, names = gguf.GGUFWriter(path, config["model_type"]), tensor_names(config)
+    writer.add_type(gguf.GGUFType.ADAPTER)
+    writer.add_string(gguf.Keys.Adapter.TYPE, "lora")
+    writer.add_float32(gguf.Keys.Adapter.LORA_ALPHA, lora["lora_alpha"])
+    writer.add_key_value(
+        gguf.Keys.Adapter.ALORA_INVOCATION_TOKENS,
+        lora["alora_invocation_tokens"][1:],  # llama.cpp turns adapters on one token before these, and PEFT at them
+        gguf.GGUFValueType.ARRAY,
+        gguf.GGUFValueType.UINT32,
+    )
+    for key, weight in load_file(folder / ADAPTERS).items():
+        layer, factor, _ = key.removeprefix("base_model.model.").rsplit(".", 2)
+        ordered = with_paired_rows(weight, layer, config) if factor == "lora_B" else weight
+        writer.add_tensor(f"{names.get_name(layer)}.weight.{factor.lower()}", ordered.astype(np.float16))
+    writer.write_header_to_file()
+    writer.write_kv_data_to_file()
+    writer.write_tensors_to_file()
+    writer.close()
+    return path
+
+
+class _AdaptedClient(LlamaClient):
+    def __init__(self, server: LlamaServer, number: int) -> None:
+        super().__init__(server)
+        self._lora = [{"id": number, "scale": 1.0}]
+
+    async def _next_token(self, prompt: str, **options: Any) -> Any:
+        return await super()._next_token(prompt, lora=self._lora, **options)
+
+
+@dataclass(frozen=True)
+class Adapter:
+    """A `ReplyScorer`. The adapters of one server share what it has read."""
+
+    name: str
+    client: LlamaClient
+
+    def reply_logprobs(self, message: str, reply: str, labels: Sequence[str]) -> tuple[tuple[float, ...] | None, int]:
+        return run(self.client.reply_logprobs(message, reply, labels))
+
+
+def load_adapters(model: Path, folders: Sequence[Path]) -> list[Adapter]:
+    with tempfile.TemporaryDirectory() as converted:
+        files = [write_adapter(folder, Path(converted, f"{number}.gguf")) for number, folder in enumerate(folders)]
+        server = LlamaServer(model, context=CONTEXTS[0], adapters=files)
+        server.start()
+    return [Adapter(folder.name, _AdaptedClient(server, number)) for number, folder in enumerate(folders)]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("folders", nargs="+", type=Path)
+    folders = parser.parse_args().folders
+    adapters = load_adapters(prepare(), folders)
+    for name in SETS:
+        trained = f"{name}-trained"
+        rows = [row for right, wrong in right_and_wrong(recorded_rows(name)) for row in (*right, *wrong)]
+        for row in rows[len(records_of(trained)) :]:
+            logits = {adapter.name: verdict_logit(adapter, row.problem, row.generation)[0] for adapter in adapters}
+            append(trained, {"id": row.id, "sample": row.sample, **logits})
+
+
+if __name__ == "__main__":
+    main()

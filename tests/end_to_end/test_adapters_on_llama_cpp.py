@@ -1,0 +1,52 @@
+"""The study's recipe trains SmolLM2-135M, and llama.cpp gives the verdicts that PyTorch does."""
+
+import json
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from lab.studies.local_verifier import adapters
+from quorum.cli import main
+from quorum.evaluator.local import verdict_logit
+from quorum.loading.models import load_evaluator
+from quorum.models.llama_cpp import convert
+from tests.graded_samples import write_samples
+
+MODEL = Path(os.environ.get("QUORUM_TEST_MODELS", "nowhere"), "smollm2-135m").absolute()
+RECIPE = Path(adapters.__file__).with_name("recipe.yaml")
+LOSSES = {"cross-entropy": "{cross_entropy: 1.0}", "margin": "{margin: 1.0, cross_entropy: 0}"}
+PROBLEM, SOLUTIONS = "What is 2 + 3?", ["2 + 3 = 5, so the answer is 5.", "Two and three are six."]
+pytestmark = pytest.mark.skipif(not MODEL.is_dir(), reason="QUORUM_TEST_MODELS names no folder with smollm2-135m")
+
+
+@pytest.fixture
+def unrounded_model(tmp_path, monkeypatch):
+    folder = shutil.copytree(MODEL, tmp_path / "model", copy_function=os.symlink)
+    template = json.loads((MODEL / "tokenizer_config.json").read_bytes())["chat_template"]
+    (folder / "chat_template.jinja").unlink(missing_ok=True)
+    (folder / "chat_template.jinja").write_text(template)
+    monkeypatch.setattr(convert.StoredTensor, "quantization", convert.Quantization.F32)
+    convert.write_gguf(folder, path := tmp_path / "model.gguf")
+    yield path
+    path.unlink()
+
+
+def test_two_adapters_agree_with_pytorch_and_share_the_cache(unrounded_model, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write_samples(Path("samples.jsonl"), 4)
+    settings = [f"model.from={MODEL}", "data.paths=[samples.jsonl]", "optimizer={lr: 0.005, warmup_steps: 0}"]
+    expected = {}
+    for name, loss in LOSSES.items():
+        changes = [f"--set={setting}" for setting in (*settings, f"loss={loss}")]
+        assert main(["train", "evaluator", "--config", str(RECIPE), "-o", "run", "--overwrite", *changes]) == 0
+        shutil.copytree("run/model", name)
+        expected[name] = [right - wrong for right, wrong in load_evaluator(name).model.logprobs(PROBLEM, SOLUTIONS)]
+    assert expected["margin"] != pytest.approx(expected["cross-entropy"], abs=0.1)
+
+    loaded = adapters.load_adapters(unrounded_model, list(map(Path, LOSSES)))
+    for number, solution in enumerate(SOLUTIONS):
+        logits, num_tokens = zip(*(verdict_logit(adapter, PROBLEM, solution) for adapter in loaded), strict=True)
+        assert logits == pytest.approx([expected[name][number] for name in LOSSES], abs=0.02)
+        assert num_tokens[1] == 5 < num_tokens[0]
