@@ -9,6 +9,7 @@ from typing import Any, Self
 
 from quorum.evaluator.calibration import calibration_of
 from quorum.evaluator.generative.reply_evaluator import UNTRAINED, Calibrate
+from quorum.evaluator.own_reply import untrained_reply
 from quorum.evaluator.reward_models.step_tags import StepTagModel, find_step_tags
 from quorum.evaluator.verdict import LabelAudit, VerdictQuestion, VerdictTokens, audit_labels, score_of, solution_tokens
 from quorum.models.loading import load_model, threads_for
@@ -157,6 +158,8 @@ class Scorer:
                 return cls(steps, name=loaded.name, calibrate=calibrate)
         kind = LikelihoodModel if card is not None and card.score == "likelihood" else VerdictModel
         model = kind(reader, loaded.tokenizer, prompt=VerdictPrompt.from_card(card))
+        if isinstance(model, VerdictModel):
+            model.verdict = untrained_reply(loaded.tokenizer, card) or model.verdict
         note = UNTRAINED.format(loaded.name) if card is None else None
         return cls(model, name=loaded.name, calibrate=calibrate, note=note)
 

@@ -11,8 +11,8 @@ from safetensors.torch import load_file
 from torch import Tensor, nn
 
 from quorum.errors import InputError
-from quorum.evaluator.activated.prompt import ReplyTokens
 from quorum.evaluator.calibration import calibration_of
+from quorum.evaluator.own_reply import ReplyTokens
 from quorum.evaluator.scoring import LabelLogprobs, Scorer, VerdictModel
 from quorum.models.loading import LoadedModel, evaluator_precision, full_name, load_model
 from quorum.models.local.kv_cache import cache_argument

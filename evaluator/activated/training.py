@@ -8,7 +8,6 @@ import hashlib
 import shutil
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import date
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -20,7 +19,7 @@ from torch import Tensor
 from transformers import DynamicCache
 
 from quorum.errors import InputError
-from quorum.evaluator.activated.prompt import ReplyTokens
+from quorum.evaluator.own_reply import DAY, ReplyTokens
 from quorum.evaluator.verdict import score_of
 from quorum.models.loading import full_name
 from quorum.models.local.batches import logits_at
@@ -37,7 +36,6 @@ from quorum.training.session import Session
 
 MAX_BYTES, MIN_FREE_BYTES = 32 * GIB, 4 * GIB  # beyond these, solutions are read again in each epoch
 STORED = torch.bfloat16
-DAY = date(2026, 1, 1)  # with today's date in the chat template, a run would read everything again after midnight
 
 
 def training_tokens(model: str, tokenizer: Any) -> ReplyTokens:

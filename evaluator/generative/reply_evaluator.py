@@ -246,7 +246,10 @@ class LabelEvaluator:
         """
         solutions = list(map(bare_solution, solutions))
         distinct = list(dict.fromkeys(solutions))
-        logprobs = self._engine.label_logprobs([self._prompt.text(problem, text) for text in distinct], LABELS)
+        logprobs = self._logprobs(problem, distinct)
         raw = {text: None if pair is None else score_of(*pair) for text, pair in zip(distinct, logprobs, strict=True)}
         scores = [raw[text] for text in solutions]
         return scores if self._calibrate is None else [None if s is None else self._calibrate(s) for s in scores]
+
+    def _logprobs(self, problem: str, solutions: Sequence[str]) -> list[tuple[float, ...] | None]:
+        return self._engine.label_logprobs([self._prompt.text(problem, text) for text in solutions], LABELS)

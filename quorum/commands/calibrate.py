@@ -23,6 +23,7 @@ from quorum.terminal import Progress, inert
 
 if TYPE_CHECKING:
     from quorum.evaluator.calibration import EvaluatorCalibration
+    from quorum.models.model_folder import ModelCard
 
 EXAMPLES = ("quorum calibrate held-out.jsonl --evaluator runs/evaluator/model",)
 
@@ -65,8 +66,7 @@ def run(args: argparse.Namespace) -> int:
     from quorum.commands.calibration import RISKS, calibrate, check_size
     from quorum.evaluator.scored_files import rows_to_score, scored_rows
     from quorum.loading.models import load_evaluator
-    from quorum.models.model_folder import ModelCard, check_kind, is_reranker_file, local_folder, read_card, write_card
-    from quorum.models.prompts import DEFAULT_VERDICT
+    from quorum.models.model_folder import check_kind, is_reranker_file, local_folder, read_card, write_card
     from quorum.reranking.grading.grade import check_independent, grade_rows
     from quorum.samples import read_rows
 
@@ -111,14 +111,25 @@ def run(args: argparse.Namespace) -> int:
         top_n=args.top_n,
         files=[file.name for file in files],
     )
-    score: Literal["steps"] | None = "steps" if getattr(evaluator, "scores_steps", False) else None
-    card = read_card(args.evaluator) or ModelCard(kind="evaluator", prompt=DEFAULT_VERDICT.template, score=score)
+    card = read_card(args.evaluator) or _first_card(evaluator)
     used = getattr(evaluator, "format", None) or getattr(getattr(evaluator, "model", None), "format", None)
     changes = {"calibration": calibration.model_dump(mode="json"), "reward_format": used and used.name}
     write_card(card.model_copy(update=changes), args.evaluator)
     for line in _as_text(calibration):
         print(inert(line), file=sys.stderr)
     return 0
+
+
+def _first_card(evaluator: object) -> "ModelCard":
+    """The card that keeps the way in which a model without one was asked."""
+    from quorum.evaluator.own_reply import ReplyTokens
+    from quorum.models.model_folder import ModelCard
+    from quorum.models.prompts import DEFAULT_VERDICT
+
+    if isinstance(getattr(getattr(evaluator, "model", None), "verdict", None), ReplyTokens):
+        return ModelCard(kind="evaluator", chat=True, score="reply")
+    score: Literal["steps"] | None = "steps" if getattr(evaluator, "scores_steps", False) else None
+    return ModelCard(kind="evaluator", prompt=DEFAULT_VERDICT.template, score=score)
 
 
 def _as_text(calibration: "EvaluatorCalibration") -> list[str]:

@@ -154,10 +154,16 @@ def load_evaluator(
     if card is not None and card.score == "likelihood":
         raise InputError(f"vLLM cannot run {path}, which scores the likelihood of a whole text. Remove `{VLLM}`.")
     from quorum.evaluator.generative.reply_evaluator import LabelEvaluator
+    from quorum.evaluator.on_vllm import OwnReplyEvaluator
+    from quorum.evaluator.own_reply import untrained_reply
+    from quorum.models.loading import load_tokenizer
     from quorum.models.vllm_engine import VllmEngine
 
     options = {"hf_overrides": {"head_dtype": "float32"}} | split_vllm(name)[1]  # scores from bf16 logits often tie
-    return LabelEvaluator(VllmEngine.from_pretrained(path, **options), prompt=prompt, calibrate=calibrate)
+    engine = VllmEngine.from_pretrained(path, **options)
+    if reply := untrained_reply(load_tokenizer(path), card):
+        return OwnReplyEvaluator(engine, reply, calibrate=calibrate)
+    return LabelEvaluator(engine, prompt=prompt, calibrate=calibrate)
 
 
 def _local(generator: Sampler | None, *, calibrated: bool, step_score: StepScore | None) -> Evaluator:

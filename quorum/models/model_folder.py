@@ -41,7 +41,7 @@ class ModelCard(BaseModel):
         demonstration: for a demonstration model, a notice to users about what it can do; None for other models.
         score: "likelihood" for an evaluator that was trained only on correct solutions, and whose raw score is the
             solution's p(X | P); "steps" for a process reward model that writes a verdict on each step; None for the
-            score of the verdict labels, Eq. 7.
+            score of the verdict labels, Eq. 7; "reply" for that score after a solution as a chat model's own reply.
         probed_model: for a probe or activated LoRA, the folder or hub name of the model that it reads.
         label_audit: results of the label audit (evaluators).
         calibration: how raw scores become probabilities, and the thresholds for a given risk (evaluators).
@@ -59,7 +59,7 @@ class ModelCard(BaseModel):
     examples: tuple[tuple[str, str], ...] | None = None
     solutions: Literal["programs"] | None = None
     demonstration: str | None = None
-    score: Literal["likelihood", "steps"] | None = None
+    score: Literal["likelihood", "steps", "reply"] | None = None
     probed_model: str | None = None
     label_audit: dict[str, Any] | None = None
     calibration: dict[str, Any] | None = None

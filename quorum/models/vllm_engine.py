@@ -111,11 +111,18 @@ class VllmEngine:
         The result is None for an empty prompt, and if the context has no room for the prompt, its labels and the one
         token that vLLM always generates.
         """
-        found: dict[str, tuple[TokenIds, list[TokenIds]]] = {}
-        for text in dict.fromkeys(prompts):
-            prompt, ends = self._encoder.prompt(text), [self._encoder.label(text, label) for label in labels]
-            if 0 < len(prompt) < self._runner.max_context - max(map(len, ends), default=0):
-                found[text] = prompt, ends
+        encoder = self._encoder
+        return self.token_logprobs(
+            [(encoder.prompt(p), [encoder.label(p, label) for label in labels]) for p in prompts]
+        )
+
+    def token_logprobs(self, prompts: Sequence[tuple[TokenIds, Sequence[TokenIds]]]) -> list[tuple[float, ...] | None]:
+        """`label_logprobs` for prompts that are tokenized, each with its labels."""
+        found = {
+            number: (prompt, ends)
+            for number, (prompt, ends) in enumerate(prompts)
+            if 0 < len(prompt) < self._runner.max_context - max(map(len, ends), default=0)
+        }
         wanted: dict[TokenIds, set[int]] = {}
         for prompt, ends in found.values():
             for end in ends:
@@ -123,10 +130,10 @@ class VllmEngine:
                     wanted.setdefault(prompt + end[:place], set()).add(token)
         logprobs = self._runner.next_logprobs(wanted)
         sums = {
-            text: tuple(sum(logprobs[prompt + end[:i], token] for i, token in enumerate(end)) for end in ends)
-            for text, (prompt, ends) in found.items()
+            number: tuple(sum(logprobs[prompt + end[:i], token] for i, token in enumerate(end)) for end in ends)
+            for number, (prompt, ends) in found.items()
         }
-        return [sums.get(text) for text in prompts]
+        return [sums.get(number) for number in range(len(prompts))]
 
 
 class _Runner:

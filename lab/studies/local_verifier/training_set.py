@@ -28,8 +28,11 @@ NUM_OWN_ROWS = 100  # of `gsm8k-train`; its other half and `chatgpt-train` valid
 
 def held_out() -> set[str]:
     """The hashes of the test and validation problems, before any change of their numbers."""
-    public = (rows[0] for name in ("chatgpt-train", "chatgpt-test", "gemini-test") for rows in public_rows(name))
-    return {problem_hash(row.problem) for row in (*public, *originals("gsm8k", "test"), *originals("math", "test"))}
+    public = [
+        rows[0].problem for name in ("chatgpt-train", "chatgpt-test", "gemini-test") for rows in public_rows(name)
+    ]
+    own = [row.problem for name in ("gsm8k", "math") for row in originals(name, "test")]
+    return set(map(problem_hash, public + own))
 
 
 def training_rows() -> Iterator[Row]:

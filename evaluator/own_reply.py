@@ -1,4 +1,4 @@
-"""A solution as the generator's own reply, followed by the words on which the adapters act."""
+"""The verdict prompt of untrained chat models and of activated LoRA: a solution as the model's own reply."""
 
 from collections.abc import Sequence
 from datetime import date
@@ -12,6 +12,7 @@ from quorum.models.model_folder import ModelCard
 from quorum.models.prompts import TEMPLATE_OPTIONS, PromptEncoder, SolutionPrompt, TokenIds, uses_chat
 from quorum.models.protocols import SamplingParams
 
+DAY = date(2026, 1, 1)  # with today's date in a chat template, scores and cached states would change at midnight
 INVOCATION = VERDICT.lstrip()  # the line breaks before it may share a token with the end of the solution
 
 
@@ -53,3 +54,9 @@ class ReplyTokens(VerdictTokens):
         if tokens[-len(self.invocation) :] == self.invocation:
             return tokens
         return tokens_of(self.tokenizer, text.removesuffix(INVOCATION), special=False) + self.invocation
+
+
+def untrained_reply(tokenizer: Any, card: ModelCard | None) -> ReplyTokens | None:
+    """The prompts for a chat model that was neither trained nor calibrated with another one; else None."""
+    applies = card.score == "reply" if card else tokenizer.chat_template and audit_labels(tokenizer).reads_logits
+    return ReplyTokens(tokenizer, None, today=DAY) if applies else None
