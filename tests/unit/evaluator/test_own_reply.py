@@ -1,5 +1,9 @@
 """Which models read a solution as their own reply."""
 
+import json
+import subprocess
+import sys
+
 import pytest
 import torch
 from transformers import AutoModelForCausalLM, AutoTokenizer
@@ -55,6 +59,10 @@ def test_a_calibration_keeps_the_prompt_that_it_was_fitted_with(tmp_path):
 
 
 def test_vllm_gives_the_same_score(tmp_path):
+    """In a process of its own, because a second engine in one process fails the contract tests."""
     pytest.importorskip("vllm")
     folder = save_tiny_model(tmp_path, chat=True, head_dim=32)
-    assert score(f"vllm:{folder},dtype=float32,enforce_eager=true") == pytest.approx(score(folder), abs=1e-4)
+    (rows := tmp_path / "rows.jsonl").write_text(json.dumps({"id": "a", "problem": PROBLEM, "generation": SOLUTION}))
+    name, output = f"vllm:{folder},dtype=float32,enforce_eager=true", tmp_path / "scored.jsonl"
+    subprocess.run([sys.executable, "-m", "quorum", "score", rows, "--evaluator", name, "-o", output], check=True)
+    assert json.loads(output.read_text())["reward_model_score"] == pytest.approx(score(folder), abs=1e-4)
