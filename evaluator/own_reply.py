@@ -1,5 +1,6 @@
 """The verdict prompt of untrained chat models and of activated LoRA: a solution as the model's own reply."""
 
+import re
 from collections.abc import Sequence
 from datetime import date
 from typing import Any
@@ -13,6 +14,7 @@ from quorum.models.prompts import TEMPLATE_OPTIONS, PromptEncoder, SolutionPromp
 from quorum.models.protocols import SamplingParams
 
 DAY = date(2026, 1, 1)  # with today's date in a chat template, scores and cached states would change at midnight
+_NOW = re.compile(r"""strftime_now\(\s*("[^"]*"|'[^']*')\s*\)""")
 INVOCATION = VERDICT.lstrip()  # the line breaks before it may share a token with the end of the solution
 
 
@@ -36,7 +38,10 @@ class ReplyTokens(VerdictTokens):
         self.invocation = tokens_of(tokenizer, INVOCATION, special=False)
         self._asked = SolutionPrompt.from_card(card)
         self._encoder = PromptEncoder(tokenizer, chat=uses_chat(tokenizer, card))
-        options = {"enable_thinking": False, **({} if today is None else {"strftime_now": today.strftime})}
+        options: dict[str, Any] = {"enable_thinking": False}
+        if today is not None and self._encoder.chat:  # transformers passes no functions to a template
+            template = tokenizer.get_chat_template()
+            options["chat_template"] = _NOW.sub(lambda call: today.strftime(call[1]), template)
         self._params = SamplingParams(extra_body={TEMPLATE_OPTIONS: options})
 
     def head(self, problem: str) -> TokenIds:

@@ -4,13 +4,13 @@ python -m lab.studies.local_verifier
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from itertools import permutations
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import permutations, product
 
 import numpy as np
 from sklearn.linear_model import LogisticRegression
 
-from lab.studies.local_verifier.record import SETS, recorded_rows
+from lab.studies.local_verifier.record import SETS, recorded_rows, right_and_wrong
 from lab.studies.results import estimates
 from quorum.arithmetic.claims import false_calculations
 from quorum.evaluator.local import DEFAULT_WEIGHTS, MIN_SCORE, Weights
@@ -26,6 +26,10 @@ PARTS = {
     "arithmetic alone": DEFAULT_WEIGHTS._replace(verdict=0.0),
     "verdict alone": DEFAULT_WEIGHTS._replace(false_calculation=0.0),
     "both": DEFAULT_WEIGHTS,
+}
+RANKED_BY: dict[str, Callable[[Row], float]] = {
+    "verdict": lambda row: row.number("logit") or 0.0,
+    "shorter": lambda row: -len(row.generation),
 }
 LEADS, MIN_SCORES = (1, 2, 3), (0.0, 0.1, 0.3, 0.5, 0.7)
 
@@ -55,6 +59,17 @@ def gains(sets: Mapping[str, Sequence[Row]]) -> Iterator[dict[str, str]]:
         row = {"set": name, "problems": str(len(vote_P)), "vote, %": accuracy(vote_P)}
         row |= {part: gain(result["w.rr"].values, vote_P) for part, result in results.items()}
         yield row | {"a perfect verifier": gain(results["both"]["pass"].values, vote_P)}
+
+
+def rankings(sets: Mapping[str, Sequence[Row]]) -> Iterator[dict[str, str]]:
+    """The AUROC within problems, in %. Preferring the shorter solution is the dull explanation of a gain."""
+    for name, rows in sets.items():
+        mixed = list(right_and_wrong(rows))
+        row = {"set": name, "problems with right and wrong solutions": str(len(mixed))}
+        for title, key in RANKED_BY.items():
+            signs = [np.mean([np.sign(key(a) - key(b)) for a, b in product(*both)]) for both in mixed]
+            row[title] = accuracy((np.array(signs) + 1) / 2) if mixed else ""
+        yield row
 
 
 def race(problem: GradedProblem, order: Sequence[int], *, lead: float, min_score: float) -> tuple[bool, int]:
@@ -88,7 +103,8 @@ def main() -> None:
     training = {name: scored(rows, DEFAULT_WEIGHTS) for name, rows in sets.items() if name.endswith("train")}
     own = [*training["gsm8k-train"], *training["math-train"]]
     print(f"fitted: {fit([p for problems in training.values() for p in problems])}\nin use: {DEFAULT_WEIGHTS}")
-    print("", Table.of(gains(sets)), "The race on the model's own training samples:", Table.of(races(own)), sep="\n\n")
+    print("", Table.of(gains(sets)), "AUROC within problems, %:", Table.of(rankings(sets)), sep="\n\n")
+    print("\nThe race on the model's own training samples:", Table.of(races(own)), sep="\n\n")
     failed = Counter(
         right for p in own for c, right in zip(p.candidates, p.is_right, strict=True) if (c.score or 0.0) < MIN_SCORE
     )

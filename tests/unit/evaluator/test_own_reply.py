@@ -10,13 +10,13 @@ from transformers import AutoModelForCausalLM, AutoTokenizer
 
 from quorum.cli import main
 from quorum.evaluator.local import VERDICT
-from quorum.evaluator.own_reply import ReplyTokens
+from quorum.evaluator.own_reply import ReplyTokens, untrained_reply
 from quorum.loading.models import load_evaluator
 from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS
 from quorum.problems.templates import PLACEHOLDER, PROMPTS
 from tests.graded_samples import write_samples
-from tests.tiny_models import save_tiny_model
+from tests.tiny_models import save_tiny_model, tiny_tokenizer
 
 PROBLEM, SOLUTION = "What is 2 + 3?", "2 + 3 = 5."
 
@@ -56,6 +56,12 @@ def test_a_calibration_keeps_the_prompt_that_it_was_fitted_with(tmp_path):
     assert main(["calibrate", str(samples), "--evaluator", str(folder), "--workers", "1", "--quiet"]) == 0
     assert read_card(folder).calibration is not None
     assert score(folder, calibrated=False) == before != score(folder)
+
+
+def test_a_template_always_names_the_same_day():
+    tokenizer = tiny_tokenizer(chat=True)
+    tokenizer.chat_template = """{{ strftime_now("%d.%m.") }} {{ strftime_now('%Y') }}"""
+    assert tokenizer.decode(untrained_reply(tokenizer, None).head(PROBLEM)) == "01.01. 2026"
 
 
 def test_vllm_gives_the_same_score(tmp_path):
