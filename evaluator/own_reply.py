@@ -62,6 +62,6 @@ class ReplyTokens(VerdictTokens):
 
 
 def untrained_reply(tokenizer: Any, card: ModelCard | None) -> ReplyTokens | None:
-    """The prompts for a chat model that was neither trained nor calibrated with another one; else None."""
+    """The prompts for an untrained chat model. None if the model needs a `VerdictPrompt`."""
     applies = card.score == "reply" if card else tokenizer.chat_template and audit_labels(tokenizer).reads_logits
     return ReplyTokens(tokenizer, None, today=DAY) if applies else None

@@ -121,7 +121,7 @@ def run(args: argparse.Namespace) -> int:
 
 
 def _first_card(evaluator: object) -> "ModelCard":
-    """The card that keeps the way in which a model without one was asked."""
+    """A card for a model that has none. It records the prompt that the calibration used."""
     from quorum.evaluator.own_reply import ReplyTokens
     from quorum.models.model_folder import ModelCard
     from quorum.models.prompts import DEFAULT_VERDICT
