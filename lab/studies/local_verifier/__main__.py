@@ -100,6 +100,7 @@ def races(problems: Sequence[GradedProblem]) -> Iterator[dict[str, str]]:
 
 def main() -> None:
     sets = {name: rows for name in SETS if (rows := recorded_rows(name))}
+    sets["own-test"] = sets["gsm8k-test"] + sets["math-test"]
     training = {name: scored(rows, DEFAULT_WEIGHTS) for name, rows in sets.items() if name.endswith("train")}
     own = [*training["gsm8k-train"], *training["math-train"]]
     print(f"fitted: {fit([p for problems in training.values() for p in problems])}\nin use: {DEFAULT_WEIGHTS}")
