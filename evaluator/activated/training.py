@@ -8,7 +8,7 @@ import hashlib
 import shutil
 from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any
 
@@ -16,7 +16,6 @@ import numpy as np
 import torch
 from safetensors.torch import load_file, save, save_file
 from torch import Tensor
-from transformers import DynamicCache
 
 from quorum.errors import InputError
 from quorum.evaluator.own_reply import DAY, ReplyTokens
@@ -28,6 +27,7 @@ from quorum.models.local.prefix_cache import cache_of, states_of
 from quorum.models.local.reader import unrounded
 from quorum.models.local.token_trees import MAX_NODES, ONE_TREE, IntArray, Tree, cost_of, grow, to_rows
 from quorum.models.model_folder import ADAPTERS, MODEL_FILES, check_kind, content_digest, read_card
+from quorum.models.prompts import TokenIds, shared_length
 from quorum.samples.write import atomic_file
 from quorum.training.disk import GIB
 from quorum.training.logprobs import override_forward
@@ -61,6 +61,8 @@ class ActivatedTraining:
                 f"activated_lora: {session.base.config.model_type} models are not supported. Remove this setting."
             )
         self.model = full_name(model_source(session.recipe.model.from_ or ""))
+        one, other = verdict.head("1"), verdict.head("x")
+        self._prefix = one[: shared_length(one, other)]  # a system prompt or examples, which precede every problem
         is_hashed = Path(self.model).is_dir() and not session.process.is_dry
         self._version = content_digest(Path(self.model), patterns=MODEL_FILES) if is_hashed else self.model
         used = sum(path.stat().st_size for path in session.folder.states.glob("*.safetensors"))
@@ -134,15 +136,28 @@ class ActivatedTraining:
                     self._room -= file.write(save({"states": states}))
         return states
 
-    @torch.no_grad()
     def _read(self, tree: Tree) -> Tensor:
         """Each tree is read alone and without dropout, so a resumed run gets the same values."""
+        texts = [tuple(tree.tokens[path].tolist()) for path in tree.paths]
+        num_shared = min(shared_length(self._prefix, text[:-1]) for text in texts)
+        known = [self._prefix_states[..., :num_shared, :]] if num_shared else []
+        return self._continued(known, [text[num_shared:] for text in texts]).to("cpu", STORED)
+
+    @cached_property
+    def _prefix_states(self) -> Tensor:
+        return self._continued([], [self._prefix])
+
+    @torch.no_grad()
+    def _continued(self, known: Sequence[Tensor], texts: Sequence[TokenIds]) -> Tensor:
+        """The states of at most one known text, followed by those of the tree of its continuations."""
         base: Any = self._session.base
-        rows, cache = to_rows([tree], device=self._session.process.device, dtype=self._session.dtype), DynamicCache()
+        device, dtype = self._session.process.device, self._session.dtype
+        cache = cache_of(known, device=device, dtype=dtype)
+        rows = to_rows(grow(texts, cost=ONE_TREE), device=device, dtype=dtype, num_cached=cache.get_seq_length())
         with contextlib.ExitStack() as stack:
             stack.callback(base.train, base.training)
             for layer in base.eval().modules():
                 if hasattr(layer, "lora_A"):
                     stack.enter_context(override_forward(layer, layer.base_layer.forward))
             base.base_model(**rows.inputs(), use_cache=True, **{cache_argument(base): cache})
-        return states_of(cache, len(tree)).to("cpu", STORED)
+        return states_of(cache, cache.get_seq_length())

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import shutil
 import signal
 from pathlib import Path
 
@@ -17,7 +18,7 @@ from quorum.evaluator.activated import training
 from quorum.loading.models import load_evaluator, load_generator
 from quorum.models import SamplingParams
 from quorum.models.local import prefix_cache
-from quorum.models.model_folder import ADAPTERS, read_card
+from quorum.models.model_folder import ADAPTERS, CARD, read_card
 from quorum.models.prompts import SolutionPrompt
 from quorum.samples import read_rows
 from tests.chat_server import serving
@@ -98,6 +99,20 @@ def test_a_killed_run_resumes_and_other_settings_read_nothing_again(monkeypatch)
     torch.testing.assert_close(weights("killed"), weights("run"))
     monkeypatch.delattr(training.ActivatedTraining, "_read")
     assert main([*command("killed", "optimizer.lr=0.001"), "--overwrite"]) == 0
+
+
+def test_what_precedes_every_problem_is_read_once_and_changes_no_score(monkeypatch):
+    model = shutil.copytree(MODEL, Path("instructed"))
+    card = json.loads((model / CARD).read_bytes()) | {"prompt": "Add 1 and 2 and 3 and 4. Then:\n{problem}\n"}
+    (model / CARD).write_text(json.dumps(card))
+    read, to_rows = [], training.to_rows
+    monkeypatch.setattr(training, "to_rows", lambda trees, **options: read.extend(trees) or to_rows(trees, **options))
+    assert main([*command("prefixed"), "--model", str(model)]) == 0
+
+    evaluator, rows = load_evaluator("prefixed"), list(read_rows([Path("prefixed/evaluations/held-out.jsonl")]))
+    assert sum("Then:" in evaluator.model.verdict.tokenizer.decode(tree.tokens) for tree in read) == 1 < len(read)
+    scores = [evaluator.score(row.problem, [row.generation])[0] for row in rows]
+    assert scores == pytest.approx([row.reward_model_score for row in rows], abs=5e-4)
 
 
 def test_a_full_cache_changes_no_weight(monkeypatch):
