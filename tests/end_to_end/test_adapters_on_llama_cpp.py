@@ -7,11 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from lab.studies.local_verifier import adapters
+from lab.studies.local_verifier import adapters, record
 from quorum.cli import main
 from quorum.evaluator.local import verdict_logit
 from quorum.loading.models import load_evaluator
 from quorum.models.llama_cpp import convert
+from quorum.samples import Row
 from tests.graded_samples import write_samples
 
 MODEL = Path(os.environ.get("QUORUM_TEST_MODELS", "nowhere"), "smollm2-135m").absolute()
@@ -50,3 +51,10 @@ def test_two_adapters_agree_with_pytorch_and_share_the_cache(unrounded_model, tm
         logits, num_tokens = zip(*(verdict_logit(adapter, PROBLEM, solution) for adapter in loaded), strict=True)
         assert logits == pytest.approx([expected[name][number] for name in LOSSES], abs=0.02)
         assert num_tokens[1] == 5 < num_tokens[0]
+
+    monkeypatch.setattr(record, "DATA", tmp_path)
+    rows = [Row(id="sum", sample=number, problem=PROBLEM, generation=text) for number, text in enumerate(SOLUTIONS)]
+    adapters.record(loaded[:1], rows[:1])  # an interrupted run
+    adapters.record(loaded, rows)
+    for name in LOSSES:
+        assert [saved["logit"] for saved in record.records_of(name)] == pytest.approx(expected[name], abs=0.02)

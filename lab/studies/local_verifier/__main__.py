@@ -5,18 +5,17 @@ python -m lab.studies.local_verifier
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import permutations, product
+from itertools import permutations
 
 import numpy as np
-from sklearn.linear_model import LogisticRegression
 
-from lab.studies.local_verifier.record import SETS, recorded_rows, right_and_wrong
+from lab.studies.local_verifier.record import recorded_sets, right_and_wrong
+from lab.studies.local_verifier.scores import auroc, fit, logit_of, scored
 from lab.studies.results import estimates
-from quorum.arithmetic.claims import false_calculations
-from quorum.evaluator.local import DEFAULT_WEIGHTS, MIN_SCORE, Weights
+from quorum.evaluator.local import DEFAULT_WEIGHTS, MIN_SCORE
 from quorum.loading.local import LOCAL_N
 from quorum.reranking.display.tables import Table
-from quorum.reranking.grading.grade import GradedProblem, grade_rows
+from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.report.gains import accuracy, gain
 from quorum.reranking.stopping.race import Race
 from quorum.reranking.strategies import VOTE
@@ -28,27 +27,10 @@ PARTS = {
     "both": DEFAULT_WEIGHTS,
 }
 RANKED_BY: dict[str, Callable[[Row], float]] = {
-    "verdict": lambda row: row.number("logit") or 0.0,
+    "verdict": logit_of,
     "shorter": lambda row: -len(row.generation),
 }
 LEADS, MIN_SCORES = (1, 2, 3), (0.0, 0.1, 0.3, 0.5, 0.7)
-
-
-def scored(rows: Sequence[Row], weights: Weights) -> Sequence[GradedProblem]:
-    def with_score(row: Row) -> Row:
-        is_false = bool(false_calculations(row.generation))
-        score = weights.score(row.number("logit") or 0.0, is_false)
-        return row.model_copy(update={"reward_model_score": score, "false_calculation": float(is_false)})
-
-    return grade_rows(map(with_score, rows), workers=1).problems
-
-
-def fit(problems: Sequence[GradedProblem]) -> Weights:
-    """A logistic regression on the samples that vote."""
-    voters = [(c, right) for p in problems for c, right in zip(p.candidates, p.is_right, strict=True) if c.answer]
-    features = [[c.columns["logit"], c.columns["false_calculation"]] for c, _ in voters]
-    model = LogisticRegression().fit(features, [right for _, right in voters])
-    return Weights(*(round(float(weight), 2) for weight in (*model.intercept_, *model.coef_[0])))
 
 
 def gains(sets: Mapping[str, Sequence[Row]]) -> Iterator[dict[str, str]]:
@@ -66,10 +48,7 @@ def rankings(sets: Mapping[str, Sequence[Row]]) -> Iterator[dict[str, str]]:
     for name, rows in sets.items():
         mixed = list(right_and_wrong(rows))
         row = {"set": name, "problems with right and wrong solutions": str(len(mixed))}
-        for title, key in RANKED_BY.items():
-            signs = [np.mean([np.sign(key(a) - key(b)) for a, b in product(*both)]) for both in mixed]
-            row[title] = accuracy((np.array(signs) + 1) / 2) if mixed else ""
-        yield row
+        yield row | {title: accuracy(auroc(rows, key)) if mixed else "" for title, key in RANKED_BY.items()}
 
 
 def race(problem: GradedProblem, order: Sequence[int], *, lead: float, min_score: float) -> tuple[bool, int]:
@@ -99,8 +78,7 @@ def races(problems: Sequence[GradedProblem]) -> Iterator[dict[str, str]]:
 
 
 def main() -> None:
-    sets = {name: rows for name in SETS if (rows := recorded_rows(name))}
-    sets["own-test"] = sets["gsm8k-test"] + sets["math-test"]
+    sets = recorded_sets()
     training = {name: scored(rows, DEFAULT_WEIGHTS) for name, rows in sets.items() if name.endswith("train")}
     own = [*training["gsm8k-train"], *training["math-train"]]
     print(f"fitted: {fit([p for problems in training.values() for p in problems])}\nin use: {DEFAULT_WEIGHTS}")

@@ -1,4 +1,4 @@
-"""Record the verdicts of trained adapters at 4 bits, on problems with right and wrong solutions. The run resumes.
+"""Record the verdicts of trained adapters at 4 bits, for the validation and test problems. The run resumes.
 
     python -m lab.studies.local_verifier.adapters cross-entropy margin
 
@@ -18,7 +18,8 @@ import numpy as np
 from safetensors.numpy import load_file
 from transformers import AutoConfig
 
-from lab.studies.local_verifier.record import SETS, append, recorded_rows, records_of, right_and_wrong
+from lab.studies.local_verifier.record import SETS, append, deciding_rows, recorded_rows, trained_logits, verdict_key
+from lab.studies.local_verifier.training_set import validation_rows
 from quorum.evaluator.local import verdict_logit
 from quorum.models.llama_cpp.client import LlamaClient
 from quorum.models.llama_cpp.convert import tensor_names, with_paired_rows
@@ -26,6 +27,7 @@ from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.llama_engine import CONTEXTS, prepare
 from quorum.models.model_folder import ADAPTERS
 from quorum.models.remote.event_loop import run
+from quorum.samples import Row
 
 
 def write_adapter(folder: Path, path: Path) -> Path:
@@ -81,17 +83,25 @@ def load_adapters(model: Path, folders: Sequence[Path]) -> list[Adapter]:
     return [Adapter(folder.name, _AdaptedClient(server, number)) for number, folder in enumerate(folders)]
 
 
+def record(adapters: Sequence[Adapter], rows: Sequence[Row]) -> None:
+    known = {adapter.name: trained_logits(adapter.name) for adapter in adapters}
+    for key, row in {verdict_key(row): row for row in rows}.items():
+        for adapter in adapters:
+            if key not in known[adapter.name]:
+                logit, _ = verdict_logit(adapter, row.problem, row.generation)
+                append(adapter.name, {"key": key, "logit": logit and round(logit, 4)})
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("folders", nargs="+", type=Path)
     folders = parser.parse_args().folders
     adapters = load_adapters(prepare(), folders)
+    validation = validation_rows()
+    record(adapters, deciding_rows(validation) + validation)  # the calibration needs the others too
     for name in SETS:
-        trained = f"{name}-trained"
-        rows = [row for right, wrong in right_and_wrong(recorded_rows(name)) for row in (*right, *wrong)]
-        for row in rows[len(records_of(trained)) :]:
-            logits = {adapter.name: verdict_logit(adapter, row.problem, row.generation)[0] for adapter in adapters}
-            append(trained, {"id": row.id, "sample": row.sample, **logits})
+        if name.endswith("test"):
+            record(adapters, deciding_rows(recorded_rows(name)))
 
 
 if __name__ == "__main__":

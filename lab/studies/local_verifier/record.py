@@ -7,6 +7,7 @@ For `gsm8k` and `math`, the model writes the solutions. Those of ChatGPT and Gem
 """
 
 import argparse
+import hashlib
 import json
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -55,6 +56,26 @@ def recorded_rows(name: str) -> list[Row]:
         for record in records
         for sample in record["samples"]
     ]
+
+
+def recorded_sets() -> dict[str, list[Row]]:
+    sets = {name: rows for name in SETS if (rows := recorded_rows(name))}
+    return sets | {"own-test": sets["gsm8k-test"] + sets["math-test"]}
+
+
+def trained_logits(adapter: str) -> dict[str, float | None]:
+    """What `adapters.py` has recorded, by `verdict_key`."""
+    return {record["key"]: record["logit"] for record in records_of(adapter)}
+
+
+def verdict_key(row: Row) -> str:
+    """Ids repeat between sets, so the key is a hash of what the model reads."""
+    return hashlib.sha256(f"{row.problem}\0{row.generation}".encode()).hexdigest()[:16]
+
+
+def deciding_rows(rows: Sequence[Row]) -> list[Row]:
+    """The solutions whose scores can change whether the chosen answer is right."""
+    return [row for right, wrong in right_and_wrong(rows) for row in (*right, *wrong)]
 
 
 def right_and_wrong(rows: Sequence[Row]) -> Iterator[tuple[list[Row], list[Row]]]:

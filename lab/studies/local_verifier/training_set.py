@@ -23,7 +23,7 @@ NUM_PROBLEMS = {  # GPT-3's solutions are published under the MIT license, and t
     "samples/gsm8k_gpt3_k4.jsonl.gz": 80,
     "modern/math100_llama31_8b_k32.jsonl.gz": 30,
 }
-NUM_OWN_ROWS = 100  # of `gsm8k-train`; its other half and `chatgpt-train` validate the adapters
+NUM_OWN_ROWS = 100  # of `gsm8k-train`; its other half validates the adapters
 
 
 def held_out() -> set[str]:
@@ -33,6 +33,10 @@ def held_out() -> set[str]:
     ]
     own = [row.problem for name in ("gsm8k", "math") for row in originals(name, "test")]
     return set(map(problem_hash, public + own))
+
+
+def validation_rows() -> list[Row]:
+    return recorded_rows("chatgpt-train") + recorded_rows("gsm8k-train")[NUM_OWN_ROWS:]
 
 
 def training_rows() -> Iterator[Row]:
