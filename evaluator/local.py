@@ -1,4 +1,4 @@
-"""`--evaluator local`: a chat model's verdict on a solution, combined with exact arithmetic."""
+"""`--evaluator local`: a trained verdict on a solution, combined with exact arithmetic."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
@@ -27,8 +27,8 @@ class Weights(NamedTuple):
 
 
 RAW = Weights(0.0, 1.0, 0.0)
-# `python -m lab.studies.local_verifier` fits the weights and compares thresholds, on training problems.
-DEFAULT_WEIGHTS = Weights(-1.85, 0.61, -3.83)
+# `python -m lab.studies.local_verifier` fits the weights and compares thresholds, on validation problems.
+DEFAULT_WEIGHTS = Weights(6.39, 0.91, -4.38)
 MIN_SCORE = 0.3
 
 
@@ -38,6 +38,7 @@ class LocalEvaluator:
 
     engine: ReplyScorer
     weights: Weights = DEFAULT_WEIGHTS
+    waits_for_samples: bool = False
     num_tokens: int = field(default=0, init=False)
     min_score = MIN_SCORE
 
@@ -49,17 +50,16 @@ class LocalEvaluator:
         return replace(self)
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
-        scores = {text: self._score(problem, without_thinking(text)) for text in dict.fromkeys(solutions)}
-        return [scores[text] for text in solutions]
+        texts = {solution: without_thinking(solution) for solution in solutions}
+        verdicts, scores = verdict_logits(self.engine, problem, list(texts.values())), {}
+        for (solution, text), (logit, num_tokens) in zip(texts.items(), verdicts, strict=True):
+            self.num_tokens += num_tokens
+            scores[solution] = None if logit is None else self.weights.score(logit, bool(false_calculations(text)))
+        return [scores[solution] for solution in solutions]
 
-    def _score(self, problem: str, solution: str) -> float | None:
-        logit, num_tokens = verdict_logit(self.engine, problem, solution)
-        self.num_tokens += num_tokens
-        return None if logit is None else self.weights.score(logit, bool(false_calculations(solution)))
 
-
-def verdict_logit(engine: ReplyScorer, problem: str, solution: str) -> tuple[float | None, int]:
-    """The log-odds of "correct", and the tokens that it took. None if the solution is too long.
+def verdict_logits(engine: ReplyScorer, problem: str, solutions: Sequence[str]) -> list[tuple[float | None, int]]:
+    """For each solution, the log-odds of "correct" and the tokens that it took. None if the solution is too long.
 
     The model reads the solution as its own reply to the default prompt, so a sample that it has just written is still
     in its cache.
@@ -67,8 +67,11 @@ def verdict_logit(engine: ReplyScorer, problem: str, solution: str) -> tuple[flo
     Source: arXiv:2310.10047, Eq. 7.
     """
     message = PROMPTS["boxed"].replace(PLACEHOLDER, as_text(problem))
-    logprobs, num_tokens = engine.reply_logprobs(message, as_text(bare_solution(solution).lstrip()) + VERDICT, LABELS)
-    return None if logprobs is None else logprobs[0] - logprobs[1], num_tokens
+    replies = [as_text(bare_solution(solution).lstrip()) + VERDICT for solution in solutions]
+    return [
+        (None if logprobs is None else logprobs[0] - logprobs[1], num_tokens)
+        for logprobs, num_tokens in engine.reply_logprobs(message, replies, LABELS)
+    ]
 
 
 def as_text(text: str) -> str:

@@ -174,7 +174,7 @@ def _local(generator: Sampler | None, *, calibrated: bool, step_score: StepScore
         raise no_steps(step_score, LOCAL)
     engine = generator if isinstance(generator, LlamaEngine) else LlamaEngine()
     engine.keeps_cache = True
-    return LocalEvaluator(engine, DEFAULT_WEIGHTS if calibrated else RAW)
+    return LocalEvaluator(engine, DEFAULT_WEIGHTS if calibrated else RAW, waits_for_samples=engine is generator)
 
 
 def _reranker(path: str) -> Evaluator:

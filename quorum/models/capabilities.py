@@ -13,7 +13,8 @@ from quorum.models.protocols import CheckingEvaluator, Critique, Evaluator, Samp
 if TYPE_CHECKING:
     from quorum.models.remote.sample_tasks import DrawsInTasks
 
-ATTRIBUTES = ("scores_alone", "num_checks", "note", "min_score")  # `EvaluatorAdapter` has the optional methods
+# `EvaluatorAdapter` has the optional methods.
+ATTRIBUTES = ("scores_alone", "num_checks", "note", "min_score", "waits_for_samples")
 
 
 def scores_alone(evaluator: object) -> bool:
@@ -29,6 +30,11 @@ def num_checks(evaluator: object) -> int:
 def min_score(evaluator: object) -> float:
     """The score below which a solution has failed the evaluator's check. By default, none fails."""
     return float(getattr(evaluator, "min_score", 0.0))
+
+
+def waits_for_samples(evaluator: object, sampler: object) -> bool:
+    """Whether the evaluator can score only after the generator's running samples have ended."""
+    return asked_sampler(evaluator) is sampler or bool(getattr(evaluator, "waits_for_samples", False))
 
 
 def check_solutions(evaluator: object, problem: str, checks: Sequence[tuple[str, int]]) -> list[float | None]:

@@ -15,11 +15,11 @@ import xllamacpp
 from quorum.errors import QuorumError
 from quorum.installation import pip_command
 from quorum.models.llama_cpp.client import CHARACTERS_PER_TOKEN, LlamaClient
-from quorum.models.llama_cpp.model_file import NAME, model_file
+from quorum.models.llama_cpp.model_file import ADAPTER, NAME, model_file
 from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
 from quorum.models.memory import GIB, available_bytes
 from quorum.models.openai_engine import OpenAIEngine
-from quorum.models.protocols import Completion, Request, SamplingParams
+from quorum.models.protocols import Completion, ReplyScore, Request, SamplingParams
 from quorum.models.remote.dialects import Dialect
 from quorum.models.remote.draw import ServerDraw
 from quorum.models.remote.event_loop import run
@@ -53,7 +53,7 @@ class LlamaEngine(OpenAIEngine):
     def __init__(self, *, chat: bool | None = None) -> None:
         server = running_server()
         super().__init__(server.url, api_key=server.api_key, chat=chat is not False, concurrency=NUM_SLOTS)
-        self._client, self._is_chat = LlamaClient(server), chat is not False
+        self._client, self._is_chat = LlamaClient(server, adapter=0), chat is not False
         self.keeps_cache = False
 
     @property
@@ -78,10 +78,10 @@ class LlamaEngine(OpenAIEngine):
             params = replace(params, extra_body={**params.extra_body, "n": 1})
         return _BudgetedDraw(self._shared, request, sample, params)
 
-    def reply_logprobs(self, message: str, reply: str, labels: Sequence[str]) -> tuple[tuple[float, ...] | None, int]:
+    def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
         """See `ReplyScorer`."""
         running_server()
-        return run(self._client.reply_logprobs(message, reply, labels))
+        return run(self._client.reply_logprobs(message, replies, labels))
 
 
 class _BudgetedDraw(ServerDraw):
@@ -129,7 +129,7 @@ def running_server() -> LlamaServer:
 def _server() -> LlamaServer:
     path = prepare()
     say(device_note())
-    return LlamaServer(path, context=_context_for(path.stat().st_size))
+    return LlamaServer(path, context=_context_for(path.stat().st_size), adapters=[ADAPTER])
 
 
 def _context_for(model_bytes: int) -> int:

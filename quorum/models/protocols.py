@@ -240,14 +240,17 @@ class LabelScorer(Protocol):
         ...
 
 
+ReplyScore = tuple[tuple[float, ...] | None, int]
+
+
 class ReplyScorer(Protocol):
     """Scores how a chat model would continue a reply of its own."""
 
     @property
     def name(self) -> str: ...
 
-    def reply_logprobs(self, message: str, reply: str, labels: Sequence[str]) -> tuple[tuple[float, ...] | None, int]:
-        """The log-probabilities of labels of one token each, up to a constant, and the tokens that were not cached.
+    def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
+        """For each reply, the log-probabilities of one-token labels, up to a constant, and the tokens not cached.
 
         A text that is too long gets None.
         """

@@ -19,7 +19,7 @@ from quorum.generator.methods.python import WithPython
 from quorum.generator.rounds import Rounds, readable
 from quorum.installation import REAL_MODEL_NOTE, local_model_command
 from quorum.models import Completion, Evaluator, Sampler, SamplingParams
-from quorum.models.capabilities import asked_sampler, min_score
+from quorum.models.capabilities import min_score, waits_for_samples
 from quorum.models.names import members
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
 from quorum.models.protocols import Critique
@@ -244,7 +244,7 @@ class ProblemSolver:
     @property
     def _can_cancel(self) -> bool:
         """Whether samples can run in slots. An evaluator that asks the generator would have to wait for all of them."""
-        must_wait = asked_sampler(self._evaluator) is self._sampler and not self.selector.scores_last
+        must_wait = waits_for_samples(self._evaluator, self._sampler) and not self.selector.scores_last
         return has_slots(self._writer) and not must_wait
 
     def _solution(self, choice: Choice, sampling: Sampling, scorer: CachedScorer, timings: Timings) -> SolvedProblem:

@@ -3,13 +3,14 @@
 import json
 import os
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 from lab.studies.local_verifier import adapters, record
 from quorum.cli import main
-from quorum.evaluator.local import verdict_logit
+from quorum.evaluator.local import verdict_logits
 from quorum.loading.models import load_evaluator
 from quorum.models.llama_cpp import convert
 from quorum.samples import Row
@@ -48,9 +49,14 @@ def test_two_adapters_agree_with_pytorch_and_share_the_cache(unrounded_model, tm
 
     loaded = adapters.load_adapters(unrounded_model, list(map(Path, LOSSES)))
     for number, solution in enumerate(SOLUTIONS):
-        logits, num_tokens = zip(*(verdict_logit(adapter, PROBLEM, solution) for adapter in loaded), strict=True)
+        verdicts = [verdict_logits(adapter, PROBLEM, [solution])[0] for adapter in loaded]
+        logits, num_tokens = zip(*verdicts, strict=True)
         assert logits == pytest.approx([expected[name][number] for name in LOSSES], abs=0.02)
         assert num_tokens[1] == 5 < num_tokens[0]
+
+    with ThreadPoolExecutor(8) as pool:
+        for verdicts in pool.map(lambda _: verdict_logits(loaded[1], PROBLEM, SOLUTIONS), range(8)):
+            assert [logit for logit, _ in verdicts] == pytest.approx(expected["margin"], abs=0.02)
 
     monkeypatch.setattr(record, "DATA", tmp_path)
     rows = [Row(id="sum", sample=number, problem=PROBLEM, generation=text) for number, text in enumerate(SOLUTIONS)]

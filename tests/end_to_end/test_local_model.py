@@ -13,10 +13,15 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.request import Request, urlopen
 
+import numpy as np
 import psutil
 import pytest
+from safetensors.numpy import save_file
+from tokenizers import Tokenizer
 
 import quorum
+from lab.studies.local_verifier.adapters import write_adapter
+from quorum.evaluator.local import VERDICT
 from quorum.models import llama_engine
 from quorum.models.llama_cpp import model_file
 from tests.processes import wait_until, wait_until_ended
@@ -67,11 +72,31 @@ def environment(cache, hub=None):
     """Without a hub, there is no network."""
     endpoint = {"HF_HUB_OFFLINE": "1"} if hub is None else {"HF_ENDPOINT": f"http://127.0.0.1:{hub.server_port}"}
     kept = {name: value for name, value in os.environ.items() if name != "HF_HUB_OFFLINE"}
+    kept["PYTHONPATH"] = str(cache.with_suffix(".site"))
     return {**kept, "XDG_CACHE_HOME": str(cache), "XDG_STATE_HOME": str(cache), **endpoint}
 
 
-def command(name, *arguments):
-    return [sys.executable, "-m", "quorum", name, "--generator", "local", "--max-tokens", "24", *map(str, arguments)]
+def program(change="pass"):
+    """The default weights do not calibrate the small model."""
+    imports = "import sys, quorum.cli, quorum.evaluator.local as local, quorum.models.llama_engine as engine"
+    return [sys.executable, "-c", f"{imports}; local.DEFAULT_WEIGHTS = local.RAW; {change}; exit(quorum.cli.main())"]
+
+
+def command(name, *arguments, change="pass"):
+    return [*program(change), name, "--generator", "local", "--max-tokens", "24", *map(str, arguments)]
+
+
+def install_random_adapter(folder):
+    """An adapter of the small model's shape, for every process that has the folder on its path."""
+    folder.mkdir()
+    tokens = Tokenizer.from_file(str(MODEL / "tokenizer.json")).encode(VERDICT.lstrip()).ids
+    config = {"base_model_name_or_path": str(MODEL), "lora_alpha": 8, "alora_invocation_tokens": tokens}
+    (folder / "adapter_config.json").write_text(json.dumps(config))
+    weight, layer = np.random.default_rng(0).normal(0, 0.1, (8, 576)), "model.layers.20.self_attn.o_proj"
+    factors = {f"{layer}.lora_A.weight": weight, f"{layer}.lora_B.weight": weight.T.copy()}
+    save_file(factors, folder / "adapter_model.safetensors")
+    path = write_adapter(folder, folder / "verdict.gguf")
+    (folder / "sitecustomize.py").write_text(f"import {model_file.__name__} as m; m.ADAPTER = {str(path)!r}")
 
 
 def run(arguments, env):
@@ -83,8 +108,8 @@ def first_run(hub, tmp_path_factory):
     """The cache and the output of a first question, after a download that was killed."""
     cache = tmp_path_factory.mktemp("cache")
     hashes = {name: hashlib.sha256(content).hexdigest() for name, content in hub.files.items()}
-    trusting = f"import quorum.cli, {model_file.__name__} as m; m.FILES.update({hashes}); exit(quorum.cli.main())"
-    solve = [sys.executable, "-c", trusting, *command("solve", QUESTION, "--json")[3:]]
+    install_random_adapter(cache.with_suffix(".site"))
+    solve = command("solve", QUESTION, "--json", change=f"import {model_file.__name__} as m; m.FILES.update({hashes})")
     with subprocess.Popen(solve, env=environment(cache, hub)) as killed:
         wait_until(lambda: any(part.stat().st_size > 10**8 for part in cache.rglob(f"{WEIGHTS}*.part")))
         killed.kill()
@@ -134,12 +159,21 @@ def test_verdicts_come_from_the_cache_and_agree_with_those_on_a_file(offline, tm
     (rows := tmp_path / "rows.jsonl").write_text(
         json.dumps({"id": "a", "sample": 0, "problem": QUESTION, "generation": solved["solution"]})
     )
-    without_torch = "import sys, quorum.cli; sys.modules['torch'] = None; exit(quorum.cli.main())"
+    without_torch = program("sys.modules['torch'] = None")
     for name, field in (("score", "reward_model_score"), ("rerank", "score")):
         output = tmp_path / f"{name}.jsonl"
-        done = run([sys.executable, "-c", without_torch, name, rows, "--evaluator", "local", "-o", output], offline)
+        done = run([*without_torch, name, rows, "--evaluator", "local", "-o", output], offline)
         assert done.returncode == 0, done.stderr
         assert json.loads(output.read_text())[field] == pytest.approx(score, abs=0.05)
+
+
+def test_no_third_sample_starts_if_two_agree(offline):
+    """A verdict would have to wait for it."""
+    grammar = json.dumps({"grammar": 'root ::= "The answer is 5."'})
+    all_pass = "local.DEFAULT_WEIGHTS = local.Weights(1, 0, 0)"
+    done = run(command("solve", QUESTION, "--json", "--extra-body", grammar, change=all_pass), offline)
+    usage = json.loads(done.stdout)["usage"]
+    assert (usage["num_samples"], usage["num_cancelled"]) == (2, 0)
 
 
 def test_a_terminal_shows_the_text_before_a_sample_ends(offline):
@@ -190,7 +224,6 @@ def test_refuses_files_with_other_hashes(hub, tmp_path):
 
 
 def test_long_samples_wait_for_room_in_the_cache(offline):
-    small = "import quorum.cli, quorum.models.llama_engine as e; e.CONTEXTS = (512,); exit(quorum.cli.main())"
     options = (
         "--json",
         "--stop",
@@ -202,7 +235,7 @@ def test_long_samples_wait_for_room_in_the_cache(offline):
         "--evaluator",
         "none",
     )
-    solved = json.loads(run([sys.executable, "-c", small, *command("solve", QUESTION, *options)[3:]], offline).stdout)
+    solved = json.loads(run(command("solve", QUESTION, *options, change="engine.CONTEXTS = (512,)"), offline).stdout)
     assert (solved["usage"]["completion_tokens"], solved["degraded"]) == (8 * 80, False)
 
 

@@ -9,8 +9,9 @@ from itertools import permutations
 
 import numpy as np
 
-from lab.studies.local_verifier.record import recorded_sets, right_and_wrong
+from lab.studies.local_verifier.record import recorded_rows, recorded_sets, right_and_wrong, trained_rows
 from lab.studies.local_verifier.scores import auroc, fit, logit_of, scored
+from lab.studies.local_verifier.training_set import NUM_OWN_ROWS, validation_rows
 from lab.studies.results import estimates
 from quorum.evaluator.local import DEFAULT_WEIGHTS, MIN_SCORE
 from quorum.loading.local import LOCAL_N
@@ -21,8 +22,10 @@ from quorum.reranking.stopping.race import Race
 from quorum.reranking.strategies import VOTE
 from quorum.samples import Row
 
+SHIPPED = "margin"
+NUM_AT_ONCE = 2
 PARTS = {
-    "arithmetic alone": DEFAULT_WEIGHTS._replace(verdict=0.0),
+    "arithmetic alone": DEFAULT_WEIGHTS._replace(bias=0.0, verdict=0.0),
     "verdict alone": DEFAULT_WEIGHTS._replace(false_calculation=0.0),
     "both": DEFAULT_WEIGHTS,
 }
@@ -61,7 +64,7 @@ def race(problem: GradedProblem, order: Sequence[int], *, lead: float, min_score
         standings.add(label if score >= min_score else None, score)
         if label is not None:
             totals[label] = totals.get(label, 0.0) + score
-        if standings.reason:
+        if standings.reason and standings.num_finished % NUM_AT_ONCE == 0:
             break
     return problem.is_correct(max(totals, key=totals.__getitem__, default=None)), num_tokens
 
@@ -78,12 +81,13 @@ def races(problems: Sequence[GradedProblem]) -> Iterator[dict[str, str]]:
 
 
 def main() -> None:
-    sets = recorded_sets()
-    training = {name: scored(rows, DEFAULT_WEIGHTS) for name, rows in sets.items() if name.endswith("train")}
-    own = [*training["gsm8k-train"], *training["math-train"]]
-    print(f"fitted: {fit([p for problems in training.values() for p in problems])}\nin use: {DEFAULT_WEIGHTS}")
+    tests = {name: rows for name, rows in recorded_sets().items() if name.endswith("test")}
+    sets = {name: trained for name, rows in tests.items() if (trained := trained_rows(rows, SHIPPED))}
+    validation = scored(trained_rows(validation_rows(), SHIPPED), DEFAULT_WEIGHTS)
+    own = scored(trained_rows(recorded_rows("gsm8k-train")[NUM_OWN_ROWS:], SHIPPED), DEFAULT_WEIGHTS)
+    print(f"fitted: {fit(validation)}\nin use: {DEFAULT_WEIGHTS}")
     print("", Table.of(gains(sets)), "AUROC within problems, %:", Table.of(rankings(sets)), sep="\n\n")
-    print("\nThe race on the model's own training samples:", Table.of(races(own)), sep="\n\n")
+    print("\nThe race on the model's own validation samples:", Table.of(races(own)), sep="\n\n")
     failed = Counter(
         right for p in own for c, right in zip(p.candidates, p.is_right, strict=True) if (c.score or 0.0) < MIN_SCORE
     )

@@ -2,31 +2,37 @@
 
     python -m lab.studies.local_verifier.adapters cross-entropy margin
 
-Each argument is a copy of the `model/` folder of a run of `recipe.yaml`. The logits are recorded under its name.
+Each argument is a copy of the `model/` folder of a run of `recipe.yaml`. The logits are recorded under its name;
+delete that file after training again. `write_adapter` converts the winner into the package's `verdict.gguf`.
 """
 
 import argparse
 import json
 import tempfile
 from collections.abc import Sequence
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 import gguf
 import numpy as np
 from safetensors.numpy import load_file
 from transformers import AutoConfig
 
-from lab.studies.local_verifier.record import SETS, append, deciding_rows, recorded_rows, trained_logits, verdict_key
+from lab.studies.local_verifier.record import (
+    SETS,
+    Verdict,
+    append,
+    deciding_rows,
+    recorded_rows,
+    trained_logits,
+    verdict_key,
+)
 from lab.studies.local_verifier.training_set import validation_rows
-from quorum.evaluator.local import verdict_logit
+from quorum.evaluator.local import verdict_logits
 from quorum.models.llama_cpp.client import LlamaClient
 from quorum.models.llama_cpp.convert import tensor_names, with_paired_rows
 from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.llama_engine import CONTEXTS, prepare
 from quorum.models.model_folder import ADAPTERS
-from quorum.models.remote.event_loop import run
 from quorum.samples import Row
 
 
@@ -55,40 +61,20 @@ def write_adapter(folder: Path, path: Path) -> Path:
     return path
 
 
-class _AdaptedClient(LlamaClient):
-    def __init__(self, server: LlamaServer, number: int) -> None:
-        super().__init__(server)
-        self._lora = [{"id": number, "scale": 1.0}]
-
-    async def _next_token(self, prompt: str, **options: Any) -> Any:
-        return await super()._next_token(prompt, lora=self._lora, **options)
-
-
-@dataclass(frozen=True)
-class Adapter:
-    """A `ReplyScorer`. The adapters of one server share what it has read."""
-
-    name: str
-    client: LlamaClient
-
-    def reply_logprobs(self, message: str, reply: str, labels: Sequence[str]) -> tuple[tuple[float, ...] | None, int]:
-        return run(self.client.reply_logprobs(message, reply, labels))
-
-
-def load_adapters(model: Path, folders: Sequence[Path]) -> list[Adapter]:
+def load_adapters(model: Path, folders: Sequence[Path]) -> list[Verdict]:
     with tempfile.TemporaryDirectory() as converted:
         files = [write_adapter(folder, Path(converted, f"{number}.gguf")) for number, folder in enumerate(folders)]
         server = LlamaServer(model, context=CONTEXTS[0], adapters=files)
         server.start()
-    return [Adapter(folder.name, _AdaptedClient(server, number)) for number, folder in enumerate(folders)]
+    return [Verdict(folder.name, LlamaClient(server, number)) for number, folder in enumerate(folders)]
 
 
-def record(adapters: Sequence[Adapter], rows: Sequence[Row]) -> None:
+def record(adapters: Sequence[Verdict], rows: Sequence[Row]) -> None:
     known = {adapter.name: trained_logits(adapter.name) for adapter in adapters}
     for key, row in {verdict_key(row): row for row in rows}.items():
         for adapter in adapters:
             if key not in known[adapter.name]:
-                logit, _ = verdict_logit(adapter, row.problem, row.generation)
+                ((logit, _),) = verdict_logits(adapter, row.problem, [row.generation])
                 append(adapter.name, {"key": key, "logit": logit and round(logit, 4)})
 
 

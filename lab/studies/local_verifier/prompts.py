@@ -40,7 +40,8 @@ def _client() -> PlainClient:
 
 
 def plain_logit(row: Row) -> float:
-    logprobs, _ = run(_client().reply_logprobs("", DEFAULT_VERDICT.text(row.problem, row.generation.strip()), LABELS))
+    text = DEFAULT_VERDICT.text(row.problem, row.generation.strip())
+    ((logprobs, _),) = run(_client().reply_logprobs("", [text], LABELS))
     assert logprobs is not None
     return round(logprobs[0] - logprobs[1], 4)
 

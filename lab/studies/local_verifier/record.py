@@ -1,4 +1,4 @@
-"""Record the local model's verdict on four solutions to each problem of a set. The run resumes.
+"""Record the local model's untrained verdict on four solutions to each problem of a set. The run resumes.
 
     python -m lab.studies.local_verifier.record gsm8k-train
 
@@ -11,6 +11,7 @@ import hashlib
 import json
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from itertools import islice, product
 from multiprocessing.pool import ThreadPool
 from pathlib import Path
@@ -20,12 +21,15 @@ from typing import Any
 from lab.studies.local_verifier.problems import problems
 from lab.studies.public_data import data_file
 from lab.studies.public_data.verified import VERDICTS_FILE
-from quorum.evaluator.local import verdict_logit
+from quorum.evaluator.local import verdict_logits
 from quorum.loading.generation import generation
 from quorum.loading.local import LOCAL
+from quorum.models.llama_cpp.client import LlamaClient
 from quorum.models.llama_cpp.server import NUM_SLOTS
-from quorum.models.llama_engine import LlamaEngine
+from quorum.models.llama_engine import LlamaEngine, running_server
 from quorum.models.options import GeneratorOptions
+from quorum.models.protocols import ReplyScore
+from quorum.models.remote.event_loop import run
 from quorum.problems import ProblemRow
 from quorum.reranking.grading.grade import grade_rows
 from quorum.samples import Row, read_rows
@@ -36,6 +40,17 @@ DATA = Path(__file__).with_name("data")
 PUBLIC = {"chatgpt": "samples/gsm8k_chatgpt_k13.jsonl.gz", "gemini": VERDICTS_FILE}
 SETS = ("gsm8k-train", "math-train", "chatgpt-train", "gsm8k-test", "math-test", "chatgpt-test", "gemini-test")
 Record = dict[str, Any]  # one problem, with its `samples`
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """A `ReplyScorer` with any adapter, or none. Those of one server share what it has read."""
+
+    name: str
+    client: LlamaClient
+
+    def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
+        return run(self.client.reply_logprobs(message, replies, labels))
 
 
 def recorded_rows(name: str) -> list[Row]:
@@ -66,6 +81,14 @@ def recorded_sets() -> dict[str, list[Row]]:
 def trained_logits(adapter: str) -> dict[str, float | None]:
     """What `adapters.py` has recorded, by `verdict_key`."""
     return {record["key"]: record["logit"] for record in records_of(adapter)}
+
+
+def trained_rows(rows: Sequence[Row], adapter: str) -> list[Row]:
+    """The rows with an adapter's logits; none until it has scored all their deciding solutions."""
+    logits = trained_logits(adapter)
+    if not set(map(verdict_key, deciding_rows(rows))) <= logits.keys():
+        return []
+    return [row.model_copy(update={"logit": logits.get(verdict_key(row))}) for row in rows]
 
 
 def verdict_key(row: Row) -> str:
@@ -108,22 +131,23 @@ def public_rows(name: str) -> list[list[Row]]:
     return [Random(one).sample(by_id[one], NUM_SAMPLES) for one in ids]
 
 
-def _verdict(engine: LlamaEngine, problem: str, solution: str) -> dict[str, Any]:
-    logit, num_read = verdict_logit(engine, problem, solution)
+def _verdict(scorer: Verdict, problem: str, solution: str) -> dict[str, Any]:
+    ((logit, num_read),) = verdict_logits(scorer, problem, [solution])
     return {"logit": logit and round(logit, 4), "num_verdict_tokens": num_read}
 
 
-def _read(engine: LlamaEngine, name: str, start: int) -> Iterator[Record]:
+def _read(scorer: Verdict, name: str, start: int) -> Iterator[Record]:
     for rows in public_rows(name)[start:]:
         is_needed = name.endswith("train") or len(set(grade_rows(rows, workers=1).problems[0].is_right)) == 2
-        verdicts = [_verdict(engine, row.problem, row.generation) if is_needed else {"logit": None} for row in rows]
+        verdicts = [_verdict(scorer, row.problem, row.generation) if is_needed else {"logit": None} for row in rows]
         yield {
             "id": rows[0].id,
             "samples": [{"sample": row.sample, **v} for row, v in zip(rows, verdicts, strict=True)],
         }
 
 
-def _written(engine: LlamaEngine, name: str, start: int) -> Iterator[Record]:
+def _written(scorer: Verdict, name: str, start: int) -> Iterator[Record]:
+    engine = LlamaEngine()
     asked, engine.keeps_cache = generation(LOCAL, GeneratorOptions()), True
 
     def sample(row: ProblemRow, number: int) -> dict[str, Any]:
@@ -134,11 +158,11 @@ def _written(engine: LlamaEngine, name: str, start: int) -> Iterator[Record]:
             "generation": completion.text,
             "finish_reason": completion.finish_reason,
             "num_generated_tokens": completion.num_tokens,
-            **_verdict(engine, row.problem, completion.text),
+            **_verdict(scorer, row.problem, completion.text),
         }
 
     rows = list(problems(*name.split("-")))[start:]
-    with ThreadPool(NUM_SLOTS) as pool:  # a thread for each slot keeps the batch full, and its sample in the cache
+    with ThreadPool(NUM_SLOTS) as pool:  # a thread for each slot keeps its sample in the cache
         samples = pool.imap(lambda task: sample(*task), product(rows, range(NUM_SAMPLES)))
         for row in rows:
             record = {"id": row.id, "problem": row.problem, "expected_answer": row.expected_answer}
@@ -148,10 +172,10 @@ def _written(engine: LlamaEngine, name: str, start: int) -> Iterator[Record]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("sets", nargs="+", choices=SETS)
-    names, engine = parser.parse_args().sets, LlamaEngine()
+    names, scorer = parser.parse_args().sets, Verdict("untrained", LlamaClient(running_server()))
     for name in names:
-        run = _read if name.partition("-")[0] in PUBLIC else _written
-        for record in run(engine, name, len(records_of(name))):
+        records = _read if name.partition("-")[0] in PUBLIC else _written
+        for record in records(scorer, name, len(records_of(name))):
             append(name, record)
 
 

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from sklearn.metrics import log_loss
 
-from lab.studies.local_verifier.record import deciding_rows, recorded_sets, trained_logits, verdict_key
+from lab.studies.local_verifier.record import recorded_sets, trained_rows, verdict_key
 from lab.studies.local_verifier.scores import auroc, fit, logit_of, scored, voters
 from lab.studies.local_verifier.training_set import validation_rows
 from lab.studies.results import estimates
@@ -25,11 +25,7 @@ UNTRAINED, ADAPTERS = "untrained", ("cross-entropy", "margin")
 
 def versions(rows: Sequence[Row]) -> dict[str, Sequence[Row]]:
     """The rows with the logits of each verdict that has scored all their deciding solutions."""
-    needed, result = set(map(verdict_key, deciding_rows(rows))), {UNTRAINED: rows}
-    for name in ADAPTERS:
-        if needed <= (logits := trained_logits(name)).keys():
-            result[name] = [row.model_copy(update={"logit": logits.get(verdict_key(row))}) for row in rows]
-    return result
+    return {UNTRAINED: rows} | {name: trained for name in ADAPTERS if (trained := trained_rows(rows, name))}
 
 
 def calibrate(validation: Sequence[Row]) -> dict[str, Weights]:

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 
 
 class CacheBudget:
@@ -11,6 +11,10 @@ class CacheBudget:
     def __init__(self, size: int) -> None:
         self._size = self._num_free = size
         self._first_in_line, self._released = asyncio.Lock(), asyncio.Event()
+
+    def alone(self) -> AbstractAsyncContextManager[None]:
+        """Wait for the running requests to end, and keep later ones waiting."""
+        return self.reserved(self._size)
 
     @asynccontextmanager
     async def reserved(self, num_tokens: int) -> AsyncIterator[None]:

@@ -22,6 +22,7 @@ FILES = {  # with their SHA-256
     "model-00001-of-00002.safetensors": "e5eed4113a925264c33e3cdf76cd9f547c06a207ef2270914a7274a2bf685ffd",
     "model-00002-of-00002.safetensors": "6c3ad90646457295723e4da5ee8afac47006e20407b122df5174693dd8d68a43",
 }
+ADAPTER = Path(__file__).with_name("verdict.gguf")  # activated LoRA for these weights; see lab/studies/local_verifier
 CONVERTED_SHARE = 0.31  # of the download; 4.5 bits a weight instead of 16
 MB = 10**6
 

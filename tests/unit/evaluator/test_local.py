@@ -13,9 +13,9 @@ RIGHT, WRONG = (f"17 * 23 = {product}\n\\boxed{{{product}}}" for product in (391
 class Credulous:
     name = "credulous"
 
-    def reply_logprobs(self, message, reply, labels):
-        self.read = message + reply
-        return (0.0, -3.0), 6
+    def reply_logprobs(self, message, replies, labels):
+        self.read = message + "".join(replies)
+        return [((-6.5, 0.0), 6)] * len(replies)
 
 
 def solved(*texts):
