@@ -25,7 +25,6 @@ from quorum.samples import Row
 SHIPPED = "margin"
 NUM_AT_ONCE = 2
 PARTS = {
-    "arithmetic alone": DEFAULT_WEIGHTS._replace(bias=0.0, verdict=0.0),
     "verdict alone": DEFAULT_WEIGHTS._replace(false_calculation=0.0),
     "both": DEFAULT_WEIGHTS,
 }

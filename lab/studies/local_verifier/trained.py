@@ -43,13 +43,17 @@ def calibrate(validation: Sequence[Row]) -> dict[str, Weights]:
 
 def comparison(rows: Sequence[Row], weights: Mapping[str, Weights]) -> Iterator[dict[str, str]]:
     untrained = estimates(scored(rows, weights[UNTRAINED]))
+    vote_P = untrained[VOTE].values
+    arithmetic_P = estimates(scored(rows, weights[UNTRAINED]._replace(verdict=0.0)))["w.rr"].values
     for name, version in versions(rows).items():
         right_P = estimates(scored(version, weights[name]))["w.rr"].values
         yield {
             "problems": str(len(right_P)),
+            "vote, %": accuracy(vote_P),
+            "arithmetic alone": gain(arithmetic_P, vote_P),
             "verdict": name,
             "AUROC within problems, %": accuracy(auroc(version, logit_of)),
-            "over the vote": gain(right_P, untrained[VOTE].values),
+            "over the vote": gain(right_P, vote_P),
             "over the untrained": "" if name == UNTRAINED else gain(right_P, untrained["w.rr"].values),
         }
 
