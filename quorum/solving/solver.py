@@ -243,7 +243,7 @@ class ProblemSolver:
 
     @property
     def _can_cancel(self) -> bool:
-        """Whether samples can run in slots. An evaluator that asks the generator would have to wait for all of them."""
+        """Whether samples can run in slots. An evaluator that shares their model may have to wait for them."""
         must_wait = waits_for_samples(self._evaluator, self._sampler) and not self.selector.scores_last
         return has_slots(self._writer) and not must_wait
 

@@ -44,7 +44,7 @@ Record = dict[str, Any]  # one problem, with its `samples`
 
 @dataclass(frozen=True)
 class Verdict:
-    """A `ReplyScorer` with any adapter, or none. Those of one server share what it has read."""
+    """A `ReplyScorer` with any adapter, or none. Scorers on the same server share its cache."""
 
     name: str
     client: LlamaClient
