@@ -172,9 +172,11 @@ def _local(generator: Sampler | None, *, calibrated: bool, step_score: StepScore
 
     if step_score is not None:
         raise no_steps(step_score, LOCAL)
-    engine = generator if isinstance(generator, LlamaEngine) else LlamaEngine()
+    samplers = generator.samplers if isinstance(generator, MixedSampler) else (generator,)
+    shared = next((sampler for sampler in samplers if isinstance(sampler, LlamaEngine)), None)
+    engine = shared or LlamaEngine()
     engine.keeps_cache = True
-    return LocalEvaluator(engine, DEFAULT_WEIGHTS if calibrated else RAW, waits_for_samples=engine is generator)
+    return LocalEvaluator(engine, DEFAULT_WEIGHTS if calibrated else RAW, waits_for_samples=shared is not None)
 
 
 def _reranker(path: str) -> Evaluator:

@@ -167,11 +167,12 @@ def test_verdicts_come_from_the_cache_and_agree_with_those_on_a_file(offline, tm
         assert json.loads(output.read_text())[field] == pytest.approx(score, abs=0.05)
 
 
-def test_no_third_sample_starts_if_two_agree(offline):
+@pytest.mark.parametrize("more", ["", "--generator local --evaluator local --stop race:2:2 --n 8"])
+def test_no_third_sample_starts_if_two_agree(offline, more):
     """A verdict would have to wait for it."""
     grammar = json.dumps({"grammar": 'root ::= "The answer is 5."'})
     all_pass = "local.DEFAULT_WEIGHTS = local.Weights(1, 0, 0)"
-    done = run(command("solve", QUESTION, "--json", "--extra-body", grammar, change=all_pass), offline)
+    done = run(command("solve", QUESTION, "--json", "--extra-body", grammar, *more.split(), change=all_pass), offline)
     usage = json.loads(done.stdout)["usage"]
     assert (usage["num_samples"], usage["num_cancelled"]) == (2, 0)
 
