@@ -53,14 +53,19 @@ $(VENV)/.docs: constraints.txt
 	$(VENV)/bin/pip install --quiet --constraint constraints.txt zensical
 	@touch $@
 
+# pip would compile on one core. Like pip, this skips files that are written for another Python.
+COMPILE = $(VENV)/bin/python -W ignore -m compileall -qq -j 0 $(VENV)/lib || true
+
 # PyTorch first, because DeepSpeed is built against it. With a GPU, its build would ask for the CUDA toolkit.
 $(STAMP): pyproject.toml setup.py constraints.txt
 	@echo "installing into $(VENV), which takes a few minutes"
 	scripts/make-venv $(VENV)
-	$(VENV)/bin/pip install --quiet --constraint constraints.txt setuptools wheel torch
-	DS_IGNORE_CUDA_DETECTION=1 $(VENV)/bin/pip install --quiet --constraint constraints.txt --no-build-isolation --editable '.[dev]'
+	$(VENV)/bin/pip install --quiet --no-compile --constraint constraints.txt setuptools wheel torch
+	DS_IGNORE_CUDA_DETECTION=1 $(VENV)/bin/pip install --quiet --no-compile --constraint constraints.txt --no-build-isolation --editable '.[dev]'
+	$(COMPILE)
 	touch $(STAMP) $(VENV)/.extra-serve $(VENV)/.extra-local
 
 $(VENV)/.other-projects: $(STAMP) tests/requirements.txt
-	$(VENV)/bin/pip install --quiet --constraint constraints.txt --requirement tests/requirements.txt
+	$(VENV)/bin/pip install --quiet --no-compile --constraint constraints.txt --requirement tests/requirements.txt
+	$(COMPILE)
 	touch $@
