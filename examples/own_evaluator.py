@@ -1,5 +1,6 @@
 """Serve an evaluator of your own: python examples/own_evaluator.py [GENERATOR]"""
 
+import re
 import sys
 
 import quorum
@@ -12,7 +13,7 @@ class WholeNumbers:
     def score(self, problem: str, solutions: list[str]) -> list[float | None]:
         answers = [quorum.extract(solution) or "" for solution in solutions]
         counts = "how many" in problem.lower()
-        return [0.1 if counts and not answer.isdigit() else 0.9 for answer in answers]
+        return [0.1 if counts and not re.fullmatch(r"[\d,]+(\.0*)?", answer) else 0.9 for answer in answers]
 
 
 if __name__ == "__main__":
