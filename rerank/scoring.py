@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from quorum.errors import QuorumError
 from quorum.models.caller import cancelled
-from quorum.models.capabilities import check_solutions, criticize, num_checks, scores_alone
+from quorum.models.capabilities import check_solutions, criticize, num_checks, score_solutions, scores_alone
 from quorum.models.protocols import Critique
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.scoring_rules import Call, PartialScores, replay_rule, score_by_rule
@@ -77,7 +77,7 @@ class CachedScorer:
             return {}
         texts = [text for text in dict.fromkeys(c.generation for c in candidates) if text not in self._scores]
         with self._attempt(len(texts) * num_checks(self._evaluator)):
-            for text, score in zip(texts, self._evaluator.score(self._problem, texts) if texts else [], strict=True):
+            for text, score in zip(texts, score_solutions(self._evaluator, self._problem, texts), strict=True):
                 self._scores[text] = None if score is None or math.isnan(score) else score
             return {candidate.sample: self._scores[candidate.generation] for candidate in candidates}
         return {}

@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import multiprocessing
 import os
 import re
 import sys
@@ -12,6 +13,7 @@ from quorum.loading.local import LOCAL_TIMEOUT_S, is_local
 from quorum.loading.models import model_folder
 from quorum.loading.solving import resolved_options
 from quorum.models import Evaluator
+from quorum.models.names import members
 from quorum.models.remote.api_keys import with_own_keys
 from quorum.server.settings import ServeSettings, load_settings
 from quorum.solving.options import SolverOptions
@@ -51,8 +53,11 @@ def run_server(settings: ServeSettings, own_evaluator: Evaluator | None = None) 
     """Check the models, and serve until the process is stopped."""
     from quorum.loading.serving import NamedModels
     from quorum.server import app
+    from quorum.server.engine.process import PROCESS_NAME
     from quorum.server.history.store import SolveHistory
 
+    if multiprocessing.current_process().name == PROCESS_NAME:  # it imports the main script
+        raise InputError('call `quorum.serve` under `if __name__ == "__main__":`.')
     generator, name = with_own_keys(settings.generator, settings.evaluator)
     assert generator is not None
     evaluator = name if own_evaluator is None else own_evaluator
@@ -69,7 +74,7 @@ def run_server(settings: ServeSettings, own_evaluator: Evaluator | None = None) 
 
 def _with_local(settings: ServeSettings) -> ServeSettings:
     """If a model is `local`, download it, and give requests more time."""
-    if not (is_local(settings.generator) or is_local(settings.evaluator)):
+    if not any(map(is_local, [*members(settings.generator), settings.evaluator])):
         return settings
     from quorum.models.llama_engine import prepare
 

@@ -8,6 +8,7 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, cast
 
+from quorum.errors import QuorumError
 from quorum.models.protocols import CheckingEvaluator, Critique, Evaluator, Sampler
 
 if TYPE_CHECKING:
@@ -64,6 +65,20 @@ def for_request(evaluator: Evaluator, sampler: Sampler | None = None) -> Evaluat
     return evaluator if copy is None else copy(sampler)
 
 
+def score_solutions(evaluator: Evaluator, problem: str, solutions: Sequence[str]) -> list[float | None]:
+    """One score for each solution.
+
+    Raises:
+        QuorumError: the evaluator returns more or fewer.
+    """
+    scores = list(evaluator.score(problem, solutions)) if solutions else []
+    if len(scores) != len(solutions):
+        raise QuorumError(
+            f"{evaluator.name} must return one score for each solution, but gave {len(scores)} for {len(solutions)}."
+        )
+    return scores
+
+
 def score_problems(
     evaluator: Evaluator, problems: Sequence[tuple[str, Sequence[str]]]
 ) -> Iterator[tuple[int, list[float | None]]]:
@@ -72,7 +87,7 @@ def score_problems(
         yield from evaluator.score_problems(problems)
     else:
         for number, (problem, solutions) in enumerate(problems):
-            yield number, evaluator.score(problem, solutions) if solutions else []
+            yield number, score_solutions(evaluator, problem, solutions)
 
 
 def criticize(evaluator: Evaluator, solutions: Sequence[tuple[str, str]]) -> Iterator[tuple[int, Critique]]:
@@ -82,7 +97,7 @@ def criticize(evaluator: Evaluator, solutions: Sequence[tuple[str, str]]) -> Ite
         return
     for problem, group in itertools.groupby(enumerate(solutions), key=lambda item: item[1][0]):
         indices, before = [index for index, _ in group], evaluator.num_tokens
-        scores = evaluator.score(problem, [solutions[index][1] for index in indices])
+        scores = score_solutions(evaluator, problem, [solutions[index][1] for index in indices])
         num_tokens = (evaluator.num_tokens - before) // len(indices)
         for index, score in zip(indices, scores, strict=True):
             yield index, Critique(None if score is None or math.isnan(score) else score, None, num_tokens)

@@ -14,6 +14,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
+from quorum.models.capabilities import score_solutions
 from quorum.models.model_folder import RERANKER
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.choose import Choice, choose_answer
@@ -69,7 +70,7 @@ class RowScorer:
             by_sample = {**whole.new_scores, **choice.new_scores}
             scores: list[float | None] = [by_sample.get(row.sample) or 0.0 for row in rows]
         else:
-            scores = self.evaluator.score(rows[0].problem, [row.generation for row in rows])
+            scores = score_solutions(self.evaluator, rows[0].problem, [row.generation for row in rows])
             is_calibrated = len(rows) - (self._selector.num_samples or 0) in (0, 1)  # one may be greedy
             if not is_calibrated and self._selector.for_problem(rows[0].problem).needs.scores:
                 return [{"reward_model_score": score} for score in scores]

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
-from quorum.models.capabilities import asked_sampler, for_request
+from quorum.models.capabilities import asked_sampler, for_request, score_solutions
 from quorum.runs.resuming import json_hash
 from quorum.samples.write import naming
 
@@ -79,6 +79,6 @@ class _KeptScores:
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         scores: list[float | None] | None = self._calls.get(problem, solutions)
         if scores is None:
-            scores = self._evaluator.score(problem, solutions)
+            scores = score_solutions(self._evaluator, problem, solutions)
             self._calls.add(scores, problem, solutions)
         return scores

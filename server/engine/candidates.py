@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from quorum.models import Evaluator
-from quorum.models.capabilities import scores_alone
+from quorum.models.capabilities import score_solutions, scores_alone
 from quorum.reranking.candidates import CandidateSet, read_candidates
 from quorum.reranking.choose import choose_given
 from quorum.reranking.options import SelectorOptions, cannot_score_alone
@@ -24,7 +24,7 @@ def score(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     scores: list[float | None] = []
     for item in fields["items"]:
         models.job.check()
-        scores += map(finite, evaluator.score(item["question"], item["solutions"]))
+        scores += map(finite, score_solutions(evaluator, item["question"], item["solutions"]))
     yield "done", {"scores": scores, "model": evaluator.name, "usage": {"evaluator_tokens": evaluator.num_tokens}}
 
 

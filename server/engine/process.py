@@ -35,6 +35,7 @@ DEFAULT_SAMPLING: dict[str, Any] = {
 }
 LAST_EVENTS = ("done", "refused", "unavailable", "failed")
 MODEL_SERVER_FAILS = "The model server does not answer, or its replies are broken. The log has the details."
+PROCESS_NAME = "quorum engine"
 _LOG = logging.getLogger("quorum.engine")
 
 Events = asyncio.Queue[Event]  # of one job; the last is one of LAST_EVENTS, `lost` or `shutdown`
@@ -124,14 +125,14 @@ class EngineProcess:
             self._writer = None
             await loop.run_in_executor(None, process.join)
             self._lose_jobs(process.exitcode)
+            if not self.models and self.failure is None and (process.exitcode or 0) > 0:  # not by a signal
+                self.failure = QuorumError("the engine's process could not start; its error is above.")
             await asyncio.sleep(self._pause_s)
             self._pause_s = min(2 * self._pause_s, LONGEST_PAUSE_S)
 
     def _start_process(self) -> tuple[socket.socket, BaseProcess]:
         ours, theirs = socket.socketpair()
-        process = self._context.Process(
-            target=worker.main, args=(theirs, self._load), name="quorum engine", daemon=True
-        )
+        process = self._context.Process(target=worker.main, args=(theirs, self._load), name=PROCESS_NAME, daemon=True)
         process.start()
         theirs.close()
         self._process = process

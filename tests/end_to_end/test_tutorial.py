@@ -7,6 +7,7 @@ import subprocess
 import sys
 from itertools import cycle
 from pathlib import Path
+from types import SimpleNamespace
 
 import httpx2 as httpx
 import pytest
@@ -58,3 +59,17 @@ def test_serving_refuses_what_cannot_work():
     ):
         with pytest.raises(quorum.InputError, match=message):
             quorum.serve(**arguments)
+
+
+def test_a_script_that_serves_without_a_guard_ends_with_the_fix(tmp_path):
+    (script := tmp_path / "unguarded.py").write_text("import quorum; quorum.serve(port=0, history={'enabled': False})")
+    done = subprocess.run([sys.executable, script], capture_output=True, text=True)
+    assert done.returncode == 1
+    assert "call `quorum.serve` under" in done.stderr
+
+
+@pytest.mark.parametrize("scores", [[], [0.1], [0.1, 0.2, 0.9]])
+def test_an_own_evaluator_must_score_each_solution(scores):
+    evaluator = SimpleNamespace(name="mine", num_tokens=0, score=lambda *_: scores)
+    with pytest.raises(quorum.QuorumError, match=f"one score for each solution, but gave {len(scores)} for 2"):
+        quorum.rerank(["#### 4", "#### 3", "#### 3"], problem="How many?", evaluator=evaluator)
