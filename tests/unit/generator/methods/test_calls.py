@@ -8,7 +8,7 @@ import pytest
 from lab.studies.python_replay import CALL
 from quorum.answers import extract_answer
 from quorum.generator.calls.protocols import Harmony, Inline, Tools, protocol_for
-from quorum.generator.calls.transcript import MAX_CALLS, NO_CALLS_LEFT, Transcript
+from quorum.generator.calls.transcript import MAX_CALLS, NO_CALLS_LEFT, REPEATED, Transcript
 from quorum.generator.calls.turns import read_turn
 from quorum.models import Completion, SamplingParams
 from quorum.models.prompts import DEFAULT_PROMPT
@@ -157,6 +157,25 @@ def test_calls_and_tokens_are_limited():
     while short.add(reply(f"<tool_call>{JSON}</tool_call>")):
         short.answer(["42"])
     assert (short.completion.num_tokens, short.completion.num_reread_tokens) == (30, 40)
+
+
+@pytest.mark.parametrize(
+    ("codes", "outputs", "is_told"),
+    [
+        ("fff", "111", True),
+        ("ff", "11", False),
+        ("fff", "123", False),
+        ("fgh", "111", False),
+        ("fgff", "1111", False),
+        ("fff", ["", "", ""], False),
+    ],
+)
+def test_a_model_that_repeats_itself_is_told_to_answer(codes, outputs, is_told):
+    transcript = Transcript(Tools(), REQUEST, 0, None)
+    for code, output in zip(codes, outputs, strict=True):
+        transcript.add(reply(f"<tool_call>{code}()</tool_call>"))
+        transcript.answer([output])
+    assert (REPEATED in str(transcript.request.api_messages)) == is_told
 
 
 def test_a_full_context_cuts_the_sample_off():
