@@ -12,6 +12,8 @@ from quorum.seeds import sample_seed
 
 MAX_CALLS = 100
 NO_CALLS_LEFT = "That was the last call. Answer without Python now."
+NUM_REPEATS = 3  # of one call with one output; a small model may go on until its token limit
+REPEATED = "You already have this result. Answer without Python now."
 NO_OUTPUT = "The code printed nothing."
 _MARKUP = re.compile(r"<(?=[|｜]|/?(?:think|tool_))|``(?=`)")  # could end an output's block or turn
 
@@ -38,6 +40,7 @@ class Transcript:
         self._turns: list[Turn] = []
         self._messages: list[Message] = []
         self._texts: list[str] = []
+        self._results: list[tuple[str, str]] = []  # the code and output of each call
         self._num_kept, self._is_cut_off = 0.0, False
 
     def add(self, part: Completion) -> Sequence[Call]:
@@ -67,8 +70,11 @@ class Transcript:
     def answer(self, outputs: Sequence[str]) -> None:
         """Add the outputs of the last turn's calls."""
         turn, shown = self._turns[-1], [_inert(output) or NO_OUTPUT for output in outputs]
+        self._results += zip((call.code for call in turn.calls), outputs, strict=True)
         if len(self._calls) >= MAX_CALLS:
             shown[-1] += f"\n{NO_CALLS_LEFT}"
+        elif outputs[-1] and self._results[-NUM_REPEATS:] == self._results[-1:] * NUM_REPEATS:
+            shown[-1] += f"\n{REPEATED}"
         blocks = [f"{code}\n{output_block(o)}" for code, o in zip(self._texts[-len(shown) :], shown, strict=True)]
         self._texts[-len(shown) :] = blocks
         self._messages += turn.answers(shown)

@@ -47,6 +47,7 @@ def ask(url: str, question: str, expected: str) -> dict[str, float]:
         "samples": reply["usage"]["num_samples"],
         "tokens": reply["usage"]["completion_tokens"],
         "seconds": time.perf_counter() - start_s,
+        "scoring": reply["timings"]["score_s"] / reply["timings"]["generate_s"],
     }
     print(
         json.dumps({"question": question[:50], "answer": reply["answer"], "expected": expected, **outcome}), flush=True
@@ -55,7 +56,7 @@ def ask(url: str, question: str, expected: str) -> dict[str, float]:
 
 
 def _row(name: str, outcomes: Sequence[dict[str, float]], num_timed: int) -> dict[str, str]:
-    vote, one, samples, tokens, seconds = ([outcome[key] for outcome in outcomes] for key in outcomes[0])
+    vote, one, samples, tokens, seconds, scoring = ([outcome[key] for outcome in outcomes] for key in outcomes[0])
     return {
         "questions": name,
         "one sample": f"{mean(one):.0%}",
@@ -64,6 +65,7 @@ def _row(name: str, outcomes: Sequence[dict[str, float]], num_timed: int) -> dic
         "tokens": f"{mean(tokens):.0f}",
         "seconds, median": f"{median(seconds[:num_timed]):.0f}",
         "longest": f"{max(seconds[:num_timed]):.0f}",
+        "time added by scoring": f"{mean(scoring[:num_timed]):.1%}, at most {max(scoring[:num_timed]):.1%}",
     }
 
 
