@@ -1,6 +1,7 @@
 """The solutions that the model learns from, collected from its own samples, and the file that stores them.
 
-Source: arXiv:2205.14318, ICLR 2023 version, algorithms 1 and 3, section 3.3.2.
+Source: arXiv:2205.14318, ICLR 2023 version, algorithms 1 and 3, section 3.3.2, and the authors' code
+(microsoft/TraceCodegen, `gpt_stmt_partial_mml_model.py`). docs/papers.md lists the differences.
 """
 
 import hashlib
@@ -35,7 +36,7 @@ class Buffer:
 
     Args:
         reference: the first fully correct solution. Others may not have more lines.
-        is_correct: whether a prefix, run as a program, gives the expected answer.
+        is_correct: whether a prefix by itself gives the expected answer.
         with_partial: whether to collect partially correct solutions.
     """
 
@@ -66,25 +67,29 @@ class Buffer:
         return {state: set(prefixes) for state, prefixes in self._prefixes.items()}
 
     def add(self, sample: CheckedSample) -> Outcome:
-        """Save what is new in a sample: all of it if it is correct, else its longest prefix with a known state.
+        """Save a sample up to its first answer if that is correct, or else its longest prefix with a known state.
+
+        A prefix never includes an answer, which would teach the model to stop at a wrong one. The state after a
+        correct answer never counts as known: `t0=6+5` for `answer=6+5` would teach it to run past the answer.
 
         Duplicates are not saved: solutions with a known syntax tree, with more lines than the reference (for prefixes:
-        than the shortest known one with the same state), and prefixes of known solutions. Shorter prefixes of a
-        duplicate are not tried: line 11 of Alg. 3 prints `continue`, but its comment describes a break.
+        than the shortest known one with the same state), and prefixes of known solutions.
         """
-        if sample.is_correct:
-            return self._add_correct(sample.solution)
-        for num_steps in range(len(sample.solution.states), 0, -1) if self._with_partial else ():
-            known = self._prefixes.get(sample.solution.states[num_steps - 1])
-            if known is not None:
-                return self._add_partial(sample.solution.prefix(num_steps), known)
-        return "failed" if sample.answer is None else "wrong"
+        solution, is_correct = sample.solution, sample.is_correct
+        if solution.answer_step is not None:
+            solution = solution.prefix(solution.answer_step + 1)
+            if solution != sample.solution or sample.answer is None:  # it went on, or failed afterwards
+                is_correct = self._is_correct(solution.text)
+        if is_correct:
+            return self._add_correct(solution)
+        outcome = self._add_partial(solution) if self._with_partial else None
+        return outcome or ("failed" if sample.answer is None else "wrong")
 
     def save(self, solution: SolutionSteps, *, is_correct: bool) -> None:
         """Save a solution without checks, and drop the partially correct solutions that it continues."""
         self.partial = [known for known in self.partial if not known.begins(solution)]
         (self.correct if is_correct else self.partial).append(solution)
-        for i, state in enumerate(solution.states, 1):
+        for i, state in enumerate(solution.intermediate_states, 1):
             prefix = solution.prefix(i)
             self._prefixes.setdefault(state, {})[prefix.keys] = prefix.num_lines
 
@@ -96,15 +101,19 @@ class Buffer:
         self.save(solution, is_correct=True)
         return "new_correct"
 
-    def _add_partial(self, solution: SolutionSteps, known: dict[StepKeys, int]) -> Outcome:
-        if solution.keys in known:
-            return "known_partial"
-        if solution.num_lines > min(known.values()):
-            return "longer"
-        if self._is_correct(solution.text):  # only the steps after it were wrong
-            return self._add_correct(solution)
-        self.save(solution, is_correct=False)
-        return "new_partial"
+    def _add_partial(self, solution: SolutionSteps) -> Outcome | None:
+        """Save the longest prefix that reaches a known state without extra lines; None if no state is known."""
+        outcome: Outcome | None = None
+        for num_steps, state in reversed(list(enumerate(solution.intermediate_states, 1))):
+            if known := self._prefixes.get(state):
+                prefix = solution.prefix(num_steps)
+                if prefix.keys in known:
+                    return "known_partial"
+                if prefix.num_lines <= min(known.values()):
+                    self.save(prefix, is_correct=False)
+                    return "new_partial"
+                outcome = "longer"
+        return outcome
 
 
 class Buffers:

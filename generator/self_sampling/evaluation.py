@@ -1,8 +1,12 @@
 """Measuring pass@k of the weights in training on held-out problems."""
 
+import hashlib
+import json
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
 
 from quorum.generator.self_sampling.recipe import EvaluationSection, Kind
 from quorum.generator.self_sampling.solution import CheckedSample, check_samples
@@ -13,11 +17,13 @@ from quorum.problems import ProblemRow
 from quorum.programs.solutions import LANGUAGE
 from quorum.runs.ranks import is_first
 from quorum.samples import Row
+from quorum.samples.write import atomic_file
 from quorum.seeds import sample_seed
 from quorum.terminal import Progress
 
 KS = (1, 5, 10, 20, 50, 100)
 SEED = 0  # the same for all runs, so that they can be compared
+PART_SIZE = 50  # problems whose samples an interruption can lose
 
 
 @dataclass
@@ -44,6 +50,35 @@ class PassRates:
         figures = {"validation_accuracy": self.best, "share_unique": self.unique}
         figures |= {f"pass@{k}": self.pass_at(k) for k in KS if k <= self.num_samples}
         return {name: math.fsum(values) / len(values) for name, values in figures.items()}
+
+
+def evaluate_in_parts(
+    measure: Callable[[Sequence[ProblemRow]], tuple[PassRates, list[Row]]],
+    problems: Sequence[ProblemRow],
+    *,
+    folder: Path,
+) -> list[Any]:
+    """Evaluate a few problems at a time, and reuse the parts that an interrupted run left in `folder`.
+
+    Returns:
+        For each problem, its three values of `PassRates`, and its samples as lines of JSON.
+    """
+    results = []
+    folder.mkdir(exist_ok=True)
+    with Progress(len(problems), "problems", doing="evaluating", quiet=not is_first()) as progress:
+        for start in range(0, len(problems), PART_SIZE):
+            part = problems[start : start + PART_SIZE]
+            path = folder / f"{hashlib.sha256(json.dumps([row.id for row in part]).encode()).hexdigest()}.json"
+            if not path.exists():
+                rates, rows = measure(part)
+                size = rates.num_samples + 1
+                samples = [[row.to_json() for row in rows[i : i + size]] for i in range(0, len(rows), size)]
+                records = list(zip(rates.best, rates.correct, rates.unique, samples, strict=True))
+                with atomic_file(path) as file:
+                    file.write(json.dumps(records).encode())
+            results += json.loads(path.read_bytes())
+            progress.add(len(part))
+    return results
 
 
 def evaluate(
@@ -127,10 +162,6 @@ def _draw(
     requests = [
         prompt.request(p.problem, [sample_seed(SEED, p.id, sample) for sample in range(num_samples)]) for p in problems
     ]
-    completions = []
-    with Progress(len(problems) * num_samples, "samples", doing="evaluating", quiet=not is_first()) as progress:
-        for completion in sampler.sample(requests, SamplingParams(temperature, max_tokens=section.max_tokens)):
-            completions.append(completion)
-            progress.add(1)
+    completions = sampler.sample(requests, SamplingParams(temperature, max_tokens=section.max_tokens))
     ordered = sorted(completions, key=lambda completion: (completion.request, completion.sample))
     return [ordered[start : start + num_samples] for start in range(0, len(ordered), num_samples)]

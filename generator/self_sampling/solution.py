@@ -7,12 +7,15 @@ extracted.
 import ast
 import itertools
 import re
+from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import NamedTuple
 
 from quorum.answers import extract_answer, is_correct
+from quorum.answers.extract import without_thinking
+from quorum.answers.reading import read_sample
 from quorum.errors import InputError
 from quorum.generator.self_sampling.recipe import Kind, SelfSamplingRecipe
 from quorum.models.prompts import SolutionPrompt
@@ -24,6 +27,7 @@ from quorum.programs.testing import answer_for
 _SPACE = re.compile(r"\s+")
 _PUNCTUATION = " .,;:"
 _NEXT_LINE = re.compile(r"\n(?=.*\S)")  # blank lines stay with the line before them
+_ANSWER_MARKUP = re.compile(r"(?:\W|boxed|the|final|answer|is|end\{\w+\*?\})*+", re.IGNORECASE)
 
 
 class StepKey(NamedTuple):
@@ -42,11 +46,13 @@ class SolutionSteps:
         keys: the key of each step.
         states: for programs, the state after each step (`quorum.programs.execution`): a number that identifies the
             multiset of all variables' values, to nine significant digits.
+        answer_step: the index of the step that completes the first answer; None if there is none.
     """
 
     steps: tuple[str, ...]
     keys: tuple[StepKey, ...]
     states: tuple[int, ...] = ()
+    answer_step: int | None = None
 
     @property
     def text(self) -> str:
@@ -57,8 +63,14 @@ class SolutionSteps:
         """Number of lines. A block is one step with several lines."""
         return sum(key.num_lines for key in self.keys)
 
+    @property
+    def intermediate_states(self) -> tuple[int, ...]:
+        """The states before the first answer. Only these can make a prefix partially correct."""
+        return self.states[: self.answer_step]
+
     def prefix(self, num_steps: int) -> "SolutionSteps":
-        return SolutionSteps(self.steps[:num_steps], self.keys[:num_steps], self.states[:num_steps])
+        answer_step = self.answer_step if self.answer_step in range(num_steps) else None
+        return SolutionSteps(self.steps[:num_steps], self.keys[:num_steps], self.states[:num_steps], answer_step)
 
     def begins(self, other: "SolutionSteps") -> bool:
         """Whether this is a prefix of the other solution or equal to it."""
@@ -97,7 +109,8 @@ def check_samples(
     checked = []
     for text, execution, wanted in zip(texts, execute_many(texts, workers=1), expected, strict=True):
         steps = tuple(split(text)[: len(execution.states)])
-        solution = SolutionSteps(steps, tuple(map(program_key, steps)), execution.states[: len(steps)])
+        answer_step = next((i for i, step in enumerate(steps) if _may_assign_answer(step)), None)
+        solution = SolutionSteps(steps, tuple(map(program_key, steps)), execution.states[: len(steps)], answer_step)
         answer = answer_for(execution, wanted)
         checked.append(CheckedSample(solution, answer, answer == wanted))
     return checked
@@ -117,6 +130,14 @@ def program_key(step: str) -> StepKey:
     return StepKey(" ".join(map(ast.dump, statements)), num_lines)
 
 
+@lru_cache(maxsize=50_000)
+def _may_assign_answer(step: str) -> bool:
+    """Whether a step has an assignment to `answer`, other than to a function's own variable of that name."""
+    statements = [statement for statement in parse(step) if not isinstance(statement, ast.FunctionDef)]
+    names = (node for statement in statements for node in ast.walk(statement) if isinstance(node, ast.Name))
+    return any(name.id == "answer" and isinstance(name.ctx, ast.Store) for name in names)
+
+
 def words_key(step: str) -> StepKey:
     """The step in lower case, with normalized whitespace and without punctuation at the ends."""
     return StepKey(_SPACE.sub(" ", step).strip(_PUNCTUATION).casefold(), 1)
@@ -125,8 +146,23 @@ def words_key(step: str) -> StepKey:
 def _check_words(text: str, expected: str, problem: str) -> CheckedSample:
     steps = tuple(step for step in _NEXT_LINE.split(text) if step.strip())
     answer = extract_answer(text)
-    solution = SolutionSteps(steps, tuple(map(words_key, steps)))
+    solution = SolutionSteps(steps, tuple(map(words_key, steps)), answer_step=_first_marked_answer(steps))
     return CheckedSample(solution, answer, is_correct(answer, problem=problem, expected=expected))
+
+
+def _first_marked_answer(steps: Sequence[str]) -> int | None:
+    """The last line of the first marked answer. Lines that only close its formula or repeat it belong to it."""
+
+    def answer_at(last: int) -> str | None:
+        solution = without_thinking("\n".join(steps[: last + 1]))
+        return read_sample(solution + "\n", finish_reason="length").answer
+
+    last = bisect_left(range(len(steps)), True, key=lambda i: answer_at(i) is not None)
+    if (answer := answer_at(last)) is None:
+        return None
+    while last + 1 < len(steps) and _ANSWER_MARKUP.fullmatch(steps[last + 1].replace(answer.lstrip("\\$"), "", 1)):
+        last += 1
+    return last
 
 
 @dataclass(frozen=True)

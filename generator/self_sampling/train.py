@@ -18,7 +18,7 @@ from torch import Tensor
 
 from quorum.errors import InputError
 from quorum.generator.self_sampling.buffers import OUTCOMES, Buffers, merge_files, owner
-from quorum.generator.self_sampling.evaluation import PassRates, evaluate
+from quorum.generator.self_sampling.evaluation import PassRates, evaluate, evaluate_in_parts
 from quorum.generator.self_sampling.exploring import Ids, SolutionTokenizer, explore, policy
 from quorum.generator.self_sampling.losses import problem_losses
 from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
@@ -33,6 +33,7 @@ from quorum.models.transformers_engine import TransformersEngine
 from quorum.problems import HeldOut, ProblemRow, read_problems
 from quorum.runs.ranks import is_first
 from quorum.samples import Row, write_rows
+from quorum.samples.write import remove_folder
 from quorum.training.engine import learning_rate
 from quorum.training.examples import count_steps, mixture, steps_between
 from quorum.training.logprobs import completion_logprobs, input_of
@@ -267,14 +268,15 @@ def _evaluate(run: SelfSamplingRun, state: TrainingState, log: TrainingLog) -> T
     session, section = run.session, run.recipe.evaluation
     assert section is not None
     name = step_folder(session.folder.exports, state.step).name
+    parts = step_folder(session.folder.checkpoints, state.step) / "evaluation"
 
     def results(own: Sequence[ProblemRow]) -> list[Any]:
         with live_model(session, card=_card(run, state)) as loaded, merged_if_faster(session):
             engine = TransformersEngine(loaded)
-            rates, rows = evaluate(engine, own, section, run.prompt, kind=run.recipe.solutions, name=name)
-        lines, size = [row.to_json() for row in rows], section.num_samples + 1
-        samples = [lines[start : start + size] for start in range(0, len(lines), size)]
-        return list(zip(rates.best, rates.correct, rates.unique, samples, strict=True))
+            measure = partial(
+                evaluate, engine, section=section, prompt=run.prompt, kind=run.recipe.solutions, name=name
+            )
+            return evaluate_in_parts(measure, own, folder=parts)
 
     best, correct, unique, samples = map(list, zip(*session.process.map(results, run.evaluation), strict=True))
     rates = PassRates(section.num_samples, best, correct, unique)
@@ -287,7 +289,10 @@ def _evaluate(run: SelfSamplingRun, state: TrainingState, log: TrainingLog) -> T
         write_rows(rows, session.folder.evaluations / f"{name}.jsonl.gz")
     log.write(state.step, figures)
     log.say(f"step {state.step:,}: " + ", ".join(f"{name} {value:.1%}" for name, value in figures.items()))
-    return keep_best(session, state, accuracy, card=partial(_card, run))
+    state = keep_best(session, state, accuracy, card=partial(_card, run))
+    if session.process.is_first:
+        remove_folder(parts)
+    return state
 
 
 def _try_evaluation_and_report(run: SelfSamplingRun) -> None:

@@ -56,18 +56,20 @@ def test_what_always_holds(texts: list[str]) -> None:
     assert all(read(solution.text).is_correct for solution in buffer.correct)
     assert not any(read(solution.text).is_correct for solution in buffer.partial)
     assert all(solution.num_lines <= buffer.reference.num_lines for solution in buffer.correct)
+    assert not any("answer=" in solution.text for solution in buffer.partial)
+    assert not any("answer=" in step for solution in buffer.correct for step in solution.steps[:-1])
     assert buffer.beginnings[0].steps == ()
 
 
 @settings(max_examples=150)
 @given(st.lists(programs(), max_size=12))
-def test_the_map_has_the_states_of_every_entry_and_nothing_else(texts: list[str]) -> None:
+def test_the_map_has_the_intermediate_states_of_every_entry_and_nothing_else(texts: list[str]) -> None:
     buffer = filled([read(text) for text in texts])
     expected: dict[int, set[tuple[object, ...]]] = {}
     for solution in buffer.solutions:
         states = read(solution.text).solution.states  # of the text as it is kept
         assert states == solution.states
-        for length, state in enumerate(states, 1):
+        for length, state in enumerate(states[:-1] if solution in buffer.correct else states, 1):
             expected.setdefault(state, set()).add(solution.keys[:length])
     assert buffer.states == expected
 
@@ -96,7 +98,7 @@ def added(sample: CheckedSample) -> SolutionSteps:
 
 def conflict(one: SolutionSteps, other: SolutionSteps) -> bool:
     """Whether one could decide what becomes of the other: by a state that the reference has not, or as its prefix."""
-    known = set(read(REFERENCE).solution.states)
+    known = set(read(REFERENCE).solution.intermediate_states)
     return bool((set(one.states) & set(other.states)) - known) or one.begins(other) or other.begins(one)
 
 

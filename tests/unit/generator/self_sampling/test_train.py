@@ -80,6 +80,28 @@ def test_a_failed_report_loses_no_model_and_is_written_later(
     assert (tmp_path / "run" / "report" / "report.md").exists()
 
 
+def test_an_interrupted_evaluation_resumes(start, tmp_path, monkeypatch):
+    measured, evaluate = [], module.evaluate
+
+    def interrupted(sampler, problems, **options):
+        measured.append(problems[0].id)
+        if len(measured) == 3:
+            raise KeyboardInterrupt
+        return evaluate(sampler, problems, **options)
+
+    monkeypatch.setattr("quorum.generator.self_sampling.evaluation.PART_SIZE", 1)
+    changes = {"run": {"max_steps": 1}, "evaluation": start[1]["evaluation"] | {"limit": 4, "max_tokens": 4}}
+    train(start[1], tmp_path / "whole", **changes)
+    monkeypatch.setattr(module, "evaluate", interrupted)
+    with pytest.raises(KeyboardInterrupt):
+        train(start[1], tmp_path / "resumed", **changes)
+    train(start[1], tmp_path / "resumed", **changes)
+    assert [measured.count(name) for name in dict.fromkeys(measured)] == [1, 1, 2, 1]
+    whole, resumed = (list(read_rows([tmp_path / name / "evaluations"])) for name in ("whole", "resumed"))
+    assert resumed == whole
+    assert not list(tmp_path.glob("*/checkpoints/*/evaluation"))
+
+
 def test_the_learning_rate_falls_linearly_by_default(tmp_path: Path) -> None:
     assert unused_recipe(tmp_path, optimizer={"lr": 0.01}).optimizer.schedule == "linear"
 
