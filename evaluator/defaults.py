@@ -11,8 +11,8 @@ import yaml  # type: ignore[import-untyped]  # ships no types
 from quorum.config import load_recipe
 from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.models.loading import load_tokenizer
-from quorum.models.local.token_trees import num_parameters
 from quorum.models.model_folder import read_card
+from quorum.models.pytorch.token_trees import num_parameters
 from quorum.training.disk import GIB
 from quorum.training.fake_engine import meta_model
 from quorum.training.models import model_source

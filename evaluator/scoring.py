@@ -13,12 +13,12 @@ from quorum.evaluator.own_reply import untrained_reply
 from quorum.evaluator.reward_models.step_tags import StepTagModel, find_step_tags
 from quorum.evaluator.verdict import LabelAudit, VerdictQuestion, VerdictTokens, audit_labels, score_of, solution_tokens
 from quorum.models.loading import load_model, threads_for
-from quorum.models.local.reader import Reader
-from quorum.models.local.token_trees import (
+from quorum.models.prompts import DEFAULT_VERDICT, TokenIds, VerdictPrompt
+from quorum.models.pytorch.reader import Reader
+from quorum.models.pytorch.token_trees import (
     Reads,
     reads_of,
 )
-from quorum.models.prompts import DEFAULT_VERDICT, TokenIds, VerdictPrompt
 from quorum.samples.fields.chat import bare_solution
 from quorum.samples.rows import StepScore
 

@@ -20,9 +20,9 @@ from quorum.evaluator.training.phases import Phase, Planner
 from quorum.evaluator.verdict import VerdictTokens, audit_labels
 from quorum.metrics import ProblemScores, auroc_of
 from quorum.models.loading import load_tokenizer
-from quorum.models.local.reader import Reader
-from quorum.models.local.token_trees import NO_MERGING
 from quorum.models.model_folder import ModelCard, read_card
+from quorum.models.pytorch.reader import Reader
+from quorum.models.pytorch.token_trees import NO_MERGING
 from quorum.samples import write_rows
 from quorum.samples.fields.chat import bare_solution
 from quorum.training.disk import size_text

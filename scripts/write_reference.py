@@ -25,10 +25,10 @@ from quorum.api.sample_data import SampleOptions
 from quorum.cli import COMMANDS
 from quorum.loading.solving import resolved_options
 from quorum.server.app import create_app
-from quorum.server.engine import Models
 from quorum.server.routes.chat.request import ChatRequest
 from quorum.server.routes.solve import SolveRequest
 from quorum.server.settings import SETTINGS, ServeSettings
+from quorum.server.worker import Models
 from quorum.solving.options import OPTIONS, SolverOptions
 from quorum.training.settings import TrainingRecipe
 

@@ -22,8 +22,6 @@ from quorum.server.cache import Cache
 from quorum.server.clients.admission import Admission
 from quorum.server.clients.api_keys import ApiKeys
 from quorum.server.clients.connection import BoundedProtocol
-from quorum.server.engine import Models
-from quorum.server.engine.process import EngineProcess
 from quorum.server.errors import handle_http_error, handle_invalid_request
 from quorum.server.history.store import SolveHistory
 from quorum.server.metrics import ServerMetrics
@@ -33,6 +31,8 @@ from quorum.server.routes import candidates, chat, operations, page, solve
 from quorum.server.routes.openapi import openapi_document
 from quorum.server.service import Service
 from quorum.server.settings import ServeSettings
+from quorum.server.worker import Models
+from quorum.server.worker.process import WorkerProcess
 
 TEXT_JOBS = 4  # run at once; they share one process
 
@@ -44,11 +44,11 @@ def create_app(
     preload: Sequence[str] = (),
     history: SolveHistory | None = None,
 ) -> FastAPI:
-    """Create the application. Starting it starts the engine processes; `app.state.service` holds its parts.
+    """Create the application. Starting it starts the worker processes; `app.state.service` holds its parts.
 
     Args:
         settings: the server's settings.
-        load: loads the models in the engine process. Must be picklable by name.
+        load: loads the models in the worker process. Must be picklable by name.
         preload: slow modules that `load` imports.
         history: stores solves; closed when the application stops.
     """
@@ -57,8 +57,8 @@ def create_app(
         settings=settings,
         keys=ApiKeys(settings),
         metrics=metrics,
-        engine=EngineProcess(load, preload=preload, metrics=metrics),
-        text_engine=EngineProcess(Models, preload=preload, metrics=metrics),
+        worker=WorkerProcess(load, preload=preload, metrics=metrics),
+        text_worker=WorkerProcess(Models, preload=preload, metrics=metrics),
         admission=Admission(settings.max_active, settings.max_waiting, metrics),
         text_admission=Admission(TEXT_JOBS, settings.max_waiting, metrics),
         cache=Cache(max_entries=settings.cache_entries),
@@ -67,14 +67,14 @@ def create_app(
 
     @asynccontextmanager
     async def lifespan(_: FastAPI) -> AsyncIterator[None]:
-        engines = (service.engine, service.text_engine)
-        for engine in engines:
-            engine.start()
+        workers = (service.worker, service.text_worker)
+        for worker in workers:
+            worker.start()
         try:
             yield
         finally:
-            for engine in engines:
-                engine.close()
+            for worker in workers:
+                worker.close()
             if history is not None:
                 history.close()
 
@@ -125,17 +125,17 @@ class DrainingServer(uvicorn.Server):
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         """Requests that outlast `drain_s` end as if they had reached their time limit."""
-        timer = asyncio.get_running_loop().call_later(self._service.settings.drain_s, self._service.engine.end_jobs)
+        timer = asyncio.get_running_loop().call_later(self._service.settings.drain_s, self._service.worker.end_jobs)
         await super().shutdown(sockets)
         timer.cancel()
 
     async def on_tick(self, counter: int) -> bool:
         """Called ten times a second. Returns True to stop the server."""
-        engine = self._service.engine
-        if engine.is_ready and not self._is_announced:
+        worker = self._service.worker
+        if worker.is_ready and not self._is_announced:
             self._is_announced = True
             print("ready", file=sys.stderr, flush=True)
-        return engine.failure is not None or await super().on_tick(counter)
+        return worker.failure is not None or await super().on_tick(counter)
 
 
 def serve(app: FastAPI, settings: ServeSettings) -> None:
@@ -170,8 +170,8 @@ def serve(app: FastAPI, settings: ServeSettings) -> None:
     gc.freeze()  # visiting all modules would delay requests by up to 80 ms
     with asyncio.Runner(loop_factory=config.get_loop_factory()) as runner:
         runner.run(DrainingServer(config, service).serve(sockets=[listening]))
-    if service.engine.failure is not None:
-        raise service.engine.failure
+    if service.worker.failure is not None:
+        raise service.worker.failure
 
 
 def _listen(settings: ServeSettings) -> socket.socket:

@@ -41,7 +41,7 @@ class ServerMetrics:
         self.cancelled = counter("cancelled", "Requests whose client disconnected")
         self.dropped = counter("dropped", "Requests refused because the server was busy", "reason")
         self.margin = histogram("vote_margin", "Lead of the largest cluster, as a share of the samples", _SHARES)
-        self.engine_deaths = counter("engine_deaths", "Engine processes that died")
+        self.engine_deaths = counter("engine_deaths", "Worker processes that died")
         self.replayed = counter("replayed", "Answers served from the cache", "source")
 
     def text(self) -> bytes:

@@ -1,4 +1,4 @@
-"""The state that the routes share, and how they hand work to the engine processes."""
+"""The state that the routes share, and how they hand work to the worker processes."""
 
 import asyncio
 import json
@@ -21,12 +21,12 @@ from quorum.server.clients.api_keys import ApiKeys
 from quorum.server.clients.connection import unless_disconnected
 from quorum.server.clients.request_context import RequestContext, context_of
 from quorum.server.defaults import request_defaults, sample_size, score_timeout_s, token_limit
-from quorum.server.engine.process import EngineProcess, Events, ShuttingDown, next_event
 from quorum.server.errors import retry_later
 from quorum.server.health import ModelServerHealth
 from quorum.server.history.store import SolveHistory
 from quorum.server.metrics import ServerMetrics
 from quorum.server.settings import ServeSettings
+from quorum.server.worker.process import Events, ShuttingDown, WorkerProcess, next_event
 
 READY_WAIT_S = 5.0  # how long a request waits for a process that is starting
 MAX_TOOL_TURNS = 10_000
@@ -39,11 +39,11 @@ class Service:
     """The parts of one server.
 
     Attributes:
-        engine: the process that runs the models.
-        text_engine: a process without models that extracts and compares answers. Some hostile texts take seconds,
+        worker: the process that runs the models.
+        text_worker: a process without models that extracts and compares answers. Some hostile texts take seconds,
             which would block the event loop.
-        admission: limits the requests at `engine`.
-        text_admission: limits the requests at `text_engine`.
+        admission: limits the requests at `worker`.
+        text_admission: limits the requests at `text_worker`.
         tool_turns: see `quorum.server.routes.chat.tool_turns`.
         history: stores solves; None if it is off.
         turn: held by a request whose body is checked. The event loop then serves all connections before the next one,
@@ -55,8 +55,8 @@ class Service:
     settings: ServeSettings
     keys: ApiKeys
     metrics: ServerMetrics
-    engine: EngineProcess
-    text_engine: EngineProcess
+    worker: WorkerProcess
+    text_worker: WorkerProcess
     admission: Admission
     text_admission: Admission
     cache: Cache
@@ -74,7 +74,7 @@ class Service:
     @property
     def default_n(self) -> int:
         """Samples per question if a request does not say."""
-        return sample_size(self.settings, self.engine.sampling, n=None, max_tokens=None).n
+        return sample_size(self.settings, self.worker.sampling, n=None, max_tokens=None).n
 
     @asynccontextmanager
     async def model_job(
@@ -87,7 +87,7 @@ class Service:
         deadline: float,
         has_limit: bool = True,
     ) -> AsyncIterator[Events]:
-        """Run a job in the engine process when its turn comes. Leaving the block cancels it.
+        """Run a job in the worker process when its turn comes. Leaving the block cancels it.
 
         Args:
             deadline, has_limit: see `Admission.place`.
@@ -95,13 +95,13 @@ class Service:
         Raises:
             HTTPException: 422 it is too large, 429 or 503 try again later.
         """
-        limit = token_limit(self.settings, self.engine.sampling)
+        limit = token_limit(self.settings, self.worker.sampling)
         if num_tokens > limit:
             raise HTTPException(422, f"n x max_tokens must be at most {limit}; got {num_tokens}.")
         num_rounds = find_method(fields.get("method"), fields.get("rounds"))[1] if task == "solve" else 1
         with context.caller.spending(num_rounds * num_tokens):
-            async with _job(self.admission, self.engine, task, fields, deadline, has_limit=has_limit) as events:
-                if self.engine.is_ending:  # it has waited in the queue until now
+            async with _job(self.admission, self.worker, task, fields, deadline, has_limit=has_limit) as events:
+                if self.worker.is_ending:  # it has waited in the queue until now
                     raise ShuttingDown
                 yield events
 
@@ -111,8 +111,8 @@ class Service:
         Raises:
             HTTPException: 503 they are still loading.
         """
-        if not self.engine.models:
-            await _until_ready(self.engine, math.inf)
+        if not self.worker.models:
+            await _until_ready(self.worker, math.inf)
 
     async def score(self, request: Request, items: list[dict[str, Any]]) -> dict[str, Any]:
         """Score solutions to one or more questions."""
@@ -132,14 +132,14 @@ class Service:
     ) -> dict[str, Any]:
         """Run a job that needs no model but reads untrusted text."""
         deadline = time.monotonic() + TEXT_TIMEOUT_S + sum(map(len, texts)) / SLOW_TEXT_PER_S
-        job = _job(self.text_admission, self.text_engine, task, fields, deadline)
+        job = _job(self.text_admission, self.text_worker, task, fields, deadline)
         return await unless_disconnected(request.receive, _result(job, deadline))
 
 
 @asynccontextmanager
 async def _job(
     admission: Admission,
-    engine: EngineProcess,
+    worker: WorkerProcess,
     task: str,
     fields: dict[str, Any],
     deadline: float,
@@ -147,14 +147,14 @@ async def _job(
     has_limit: bool = True,
 ) -> AsyncIterator[Events]:
     async with admission.place(deadline, has_limit=has_limit):
-        await _until_ready(engine, deadline)
-        with engine.job(task, fields) as events:
+        await _until_ready(worker, deadline)
+        with worker.job(task, fields) as events:
             yield events
 
 
-async def _until_ready(engine: EngineProcess, deadline: float) -> None:
+async def _until_ready(worker: WorkerProcess, deadline: float) -> None:
     end = min(deadline, time.monotonic() + READY_WAIT_S)
-    while not engine.is_ready:
+    while not worker.is_ready:
         if time.monotonic() > end:
             raise retry_later(503, "The models are loading.", 2)
         await asyncio.sleep(0.02)

@@ -56,11 +56,14 @@ class ServeSettings(Section):
 
     host: str = Field("127.0.0.1", description="The address to listen on.")
     port: int = Field(
-        8000, ge=0, le=65535, description="0 picks a free port. If a local model server has 8000, the default is 8001."
+        8000,
+        ge=0,
+        le=65535,
+        description="0 picks a free port. If a model server on this machine has 8000, the default is 8001.",
     )
     generator: str = Field("embedded", description="The model that writes solutions.")
     evaluator: str | None = Field(None, description="`none`: majority vote; null: the generator's default evaluator.")
-    device: str | None = Field(None, description="For local models; null: a GPU if there is one.")
+    device: str | None = Field(None, description="For in-process models; null: a GPU if there is one.")
     sampling: GeneratorOptions = Field(
         GeneratorOptions(), description="Prompt and sampling, as in `quorum solve`. Requests may override some of it."
     )

@@ -13,7 +13,7 @@ from pydantic import BaseModel
 
 from quorum.reranking.candidates import candidate_set
 from quorum.reranking.options import SelectorOptions
-from quorum.server.engine.candidates import rerank_response
+from quorum.server.worker.candidates import rerank_response
 from quorum.types import Candidate
 
 

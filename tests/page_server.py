@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.models import Completion, Request, SamplingParams
-from quorum.server.engine import Models
+from quorum.server.worker import Models
 from tests.processes import wait_until
 
 ROOT = Path(__file__).parents[1]
@@ -74,7 +74,7 @@ def going_on(path: Path) -> Path:
 
 
 def load_embedded() -> Models:
-    from quorum.loading.models import load_generator
+    from quorum.loading.by_name import load_generator
 
     return Models(sampler=load_generator("embedded", device="cpu"), evaluator=EquationEvaluator())
 

@@ -9,12 +9,12 @@ from functools import cache
 from typing import Any
 
 from quorum.embedded import DEMO_SAMPLES
-from quorum.loading import models
+from quorum.loading import by_name
 from quorum.loading.serving import NamedModels
 from quorum.models import Completion, Request, SamplingParams
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.selector import Needs, Ranking, Selector, rank_by_confidence, register_selector
-from quorum.server.engine import Models
+from quorum.server.worker import Models
 
 
 @cache
@@ -86,11 +86,11 @@ class Shortest(Selector):
 
 @dataclass(frozen=True)
 class RecordedModels:
-    """What `quorum serve` loads, in its engine process."""
+    """What `quorum serve` loads, in its worker process."""
 
     evaluator: str | None
 
     def __call__(self) -> Models:
         register_selector(Shortest())
-        models.load_generator = load_recorded
+        by_name.load_generator = load_recorded
         return NamedModels("embedded", self.evaluator or "none")()

@@ -17,7 +17,7 @@ from quorum.evaluator.generative.reply_evaluator import LabelEvaluator
 from quorum.models import Completion, Request, SamplingParams
 from quorum.models.prompts import LABELS
 from quorum.models.scripted import ScriptedEngine
-from quorum.server.engine import Models
+from quorum.server.worker import Models
 
 NOTICE = "Scripted models, for tests."
 

@@ -39,7 +39,7 @@ class ScriptedServer:
         return [json.loads(line) for line in self.log if line.startswith("{")]
 
     def ready(self) -> list[dict[str, Any]]:
-        """The log entries of the engine processes, written when each became ready."""
+        """The log entries of the worker processes, written when each became ready."""
         return [entry for entry in self.entries() if entry["event"] == "engine ready"]
 
     def engine_pid(self) -> int:

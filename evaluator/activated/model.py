@@ -15,13 +15,13 @@ from quorum.evaluator.calibration import calibration_of
 from quorum.evaluator.own_reply import ReplyTokens
 from quorum.evaluator.scoring import LabelLogprobs, Scorer, VerdictModel
 from quorum.models.loading import LoadedModel, evaluator_precision, full_name, load_model
-from quorum.models.local.kv_cache import cache_argument
-from quorum.models.local.prefix_cache import PrefixCache, cache_of, states_of
-from quorum.models.local.reader import Reader, unrounded
-from quorum.models.local.token_trees import NO_MERGING
 from quorum.models.model_folder import ADAPTERS, read_card
 from quorum.models.prompts import TokenIds
 from quorum.models.protocols import Sampler
+from quorum.models.pytorch.kv_cache import cache_argument
+from quorum.models.pytorch.prefix_cache import PrefixCache, cache_of, states_of
+from quorum.models.pytorch.reader import Reader, unrounded
+from quorum.models.pytorch.token_trees import NO_MERGING
 from quorum.models.transformers_engine import TransformersEngine
 
 _MODEL, _DOWN, _UP = "base_model.model.", ".lora_A.weight", ".lora_B.weight"  # around a layer's name

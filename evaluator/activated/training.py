@@ -21,13 +21,13 @@ from quorum.errors import InputError
 from quorum.evaluator.own_reply import DAY, ReplyTokens
 from quorum.evaluator.verdict import score_of
 from quorum.models.loading import full_name
-from quorum.models.local.batches import logits_at
-from quorum.models.local.kv_cache import cache_argument, values_per_token
-from quorum.models.local.prefix_cache import cache_of, states_of
-from quorum.models.local.reader import unrounded
-from quorum.models.local.token_trees import MAX_NODES, ONE_TREE, IntArray, Tree, cost_of, grow, to_rows
 from quorum.models.model_folder import ADAPTERS, MODEL_FILES, check_kind, content_digest, read_card
 from quorum.models.prompts import TokenIds, shared_length
+from quorum.models.pytorch.batches import logits_at
+from quorum.models.pytorch.kv_cache import cache_argument, values_per_token
+from quorum.models.pytorch.prefix_cache import cache_of, states_of
+from quorum.models.pytorch.reader import unrounded
+from quorum.models.pytorch.token_trees import MAX_NODES, ONE_TREE, IntArray, Tree, cost_of, grow, to_rows
 from quorum.samples.write import atomic_file
 from quorum.training.disk import GIB
 from quorum.training.logprobs import override_forward

@@ -17,10 +17,10 @@ from quorum.errors import InputError
 from quorum.evaluator.calibration import calibration_of
 from quorum.evaluator.generative.reply_evaluator import Calibrate
 from quorum.models.loading import LoadedModel, full_name, load_model, threads_for
-from quorum.models.local.reader import Reader
 from quorum.models.model_folder import PROBE, read_card
 from quorum.models.prompts import PromptEncoder, SolutionPrompt, TokenIds, uses_chat
 from quorum.models.protocols import Sampler, SamplingParams
+from quorum.models.pytorch.reader import Reader
 from quorum.models.transformers_engine import KeptValues, TransformersEngine
 from quorum.samples.fields.chat import bare_solution
 

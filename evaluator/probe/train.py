@@ -26,7 +26,7 @@ from quorum.evaluator.probe.model import ValueReader
 from quorum.evaluator.training.graded_samples import CandidateGroup
 from quorum.metrics import BoolArray, auroc_of, quality_intervals
 from quorum.models.loading import full_name, load_model
-from quorum.models.model_folder import MODEL_FILES, PROBE, ModelCard, content_digest, local_folder, write_card
+from quorum.models.model_folder import MODEL_FILES, PROBE, ModelCard, content_digest, existing_folder, write_card
 from quorum.samples.fields.chat import bare_solution
 from quorum.samples.write import atomic_file
 from quorum.types import FloatArray
@@ -157,7 +157,7 @@ def read_solutions(
     """Read solutions with a frozen model, except for problems whose values are in the folder already."""
     loaded = load_model(model, device=device)
     name = full_name(loaded.name)
-    path = local_folder(model)
+    path = existing_folder(model)
     # The weights in a folder may have changed since the last call.
     version = name if path is None else content_digest(path, patterns=MODEL_FILES)
     reader = ValueReader(loaded)

@@ -1,4 +1,4 @@
 """Published outcome and process reward models. Start with `formats.py`, which says how each expects a solution.
 
-`local.py` runs them in this process, and `remote.py` asks a server.
+`pytorch.py` runs them in this process, and `remote.py` asks a server.
 """

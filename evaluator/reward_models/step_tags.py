@@ -15,8 +15,8 @@ from typing import Any
 from quorum.evaluator.reward_models.formats import MATH_SHEPHERD, RLHFLOW
 from quorum.evaluator.reward_models.scale import reduced, steps_of
 from quorum.evaluator.verdict import score_of
-from quorum.models.local.token_trees import reads_of
 from quorum.models.prompts import TokenIds
+from quorum.models.pytorch.token_trees import reads_of
 from quorum.samples.rows import StepScore
 
 TAG = "ки"  # Math-Shepherd's

@@ -20,7 +20,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from quorum.errors import InputError
-from quorum.models.local.token_trees import Tree, to_rows
+from quorum.models.pytorch.token_trees import Tree, to_rows
 from quorum.training.logprobs import override_forward
 from quorum.training.muon import scale_updates
 from quorum.training.session import Session

@@ -12,8 +12,8 @@ import numpy as np
 from quorum.evaluator.recipe import EvaluatorRecipe, LossSection
 from quorum.evaluator.training.graded_samples import CandidateGroup
 from quorum.evaluator.verdict import VerdictTokens, tokens_of
-from quorum.models.local.token_trees import IntArray, Reads, reads_of
 from quorum.models.prompts import TokenIds, solution_prompt
+from quorum.models.pytorch.token_trees import IntArray, Reads, reads_of
 from quorum.samples.fields.chat import bare_solution
 
 PAIRING_RULE = (

@@ -28,8 +28,8 @@ from quorum.evaluator.activated.training import ActivatedTraining
 from quorum.evaluator.recipe import LossSection
 from quorum.evaluator.training.added_layers import FrozenStates
 from quorum.evaluator.training.items import Item
-from quorum.models.local.batches import logits_at
-from quorum.models.local.token_trees import ONE_TREE, Cost, IntArray, Tree, grow, partition, to_rows
+from quorum.models.pytorch.batches import logits_at
+from quorum.models.pytorch.token_trees import ONE_TREE, Cost, IntArray, Tree, grow, partition, to_rows
 from quorum.training.logprobs import override_forward, token_logprobs
 from quorum.training.session import Session
 from quorum.training.steps import own_passes, take_step

@@ -18,7 +18,7 @@ from quorum.evaluator.training.items import Item, make_item
 from quorum.evaluator.training.objective import Layout, Objective, layout_of
 from quorum.evaluator.training.warmup import MinimalPairs
 from quorum.evaluator.verdict import VerdictTokens
-from quorum.models.local.token_trees import MAX_NODES, NO_MERGING, cost_of
+from quorum.models.pytorch.token_trees import MAX_NODES, NO_MERGING, cost_of
 from quorum.training.examples import StepPlan, count_steps
 from quorum.training.logprobs import token_logprobs
 from quorum.training.models import context_length

@@ -23,8 +23,8 @@ import torch
 
 from quorum.evaluator.training.items import Item, step_reads
 from quorum.evaluator.verdict import VerdictTokens
-from quorum.models.local.token_trees import reads_of
 from quorum.models.prompts import TokenIds, shared_length
+from quorum.models.pytorch.token_trees import reads_of
 from quorum.samples.fields.chat import bare_solution
 
 WORD_SHARE = 0.3  # of the tokens without a digit or an operator that get a wrong one; all others do
@@ -79,9 +79,9 @@ class MinimalPairs:
         """
         stream = random.Random(f"{self._seed}/minimal pairs/{number}")
         tokens, places = self._tokens(number)
-        local = defaultdict[int, list[int]](list)
+        nearby = defaultdict[int, list[int]](list)
         for before, token in pairwise(tokens):
-            local[before].append(token)
+            nearby[before].append(token)
         chosen = [place for place in places if self._is_math(tokens[place]) or stream.random() < WORD_SHARE]
         room = self._max_tokens - len(tokens) if self._can_merge else MAX_SEPARATE
         negatives = self.hard_negatives[number][:room] if self.hard_negatives else []
@@ -89,7 +89,7 @@ class MinimalPairs:
         leaves = hard + [
             (*tokens[:place], wrong)
             for place in stream.sample(chosen, min(room - len(hard), len(chosen)))
-            if (wrong := self._wrong(tokens[place - 1], tokens[place], local[tokens[place - 1]], stream)) is not None
+            if (wrong := self._wrong(tokens[place - 1], tokens[place], nearby[tokens[place - 1]], stream)) is not None
         ]
         judged = [(0, place) for place in range(len(tokens))] + [(i, len(leaf) - 1) for i, leaf in enumerate(leaves, 1)]
         return Item(
@@ -117,9 +117,9 @@ class MinimalPairs:
         tokens = tokens[: max(2, int(TRUNK_SHARE * self._max_tokens))]
         return tokens, range(max(1, start), min(end, len(tokens)))
 
-    def _wrong(self, before: int, right: int, local: Sequence[int], stream: random.Random) -> int | None:
+    def _wrong(self, before: int, right: int, nearby: Sequence[int], stream: random.Random) -> int | None:
         """Another token that follows `before`, or else any other; None if the solutions have no other."""
-        if stream.random() < LOCAL_SHARE and (others := [token for token in local if token != right]):
+        if stream.random() < LOCAL_SHARE and (others := [token for token in nearby if token != right]):
             return stream.choice(others)
         tokens, weights = self._successors.get(before, ([], []))
         if any(token != right for token in tokens):

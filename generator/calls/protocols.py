@@ -32,7 +32,7 @@ class Fenced:
 
     forms: tuple[Form, ...] = FORMS
 
-    def params(self, params: SamplingParams, *, is_first: bool, is_remote: bool) -> SamplingParams:
+    def params(self, params: SamplingParams, *, is_first: bool, uses_http: bool) -> SamplingParams:
         """Only the first turn ends at STOP. Later, chat models quote their code and its output before they answer."""
         return replace(params, stop_strings=(*params.stop_strings, STOP)) if is_first else params
 
@@ -55,12 +55,12 @@ class Fenced:
 
 @dataclass(frozen=True)
 class Tools(Fenced):
-    """The model is also offered a function. Servers get it as `tools`, and local models through their template."""
+    """The model is also offered a function. Servers get it as `tools`, and in-process models through their template."""
 
-    def params(self, params: SamplingParams, *, is_first: bool, is_remote: bool) -> SamplingParams:
+    def params(self, params: SamplingParams, *, is_first: bool, uses_http: bool) -> SamplingParams:
         tools = {"tools": [PYTHON_TOOL]}
-        extra = tools if is_remote else {TEMPLATE_OPTIONS: {**params.extra_body.get(TEMPLATE_OPTIONS, {}), **tools}}
-        params = super().params(params, is_first=is_first, is_remote=is_remote)
+        extra = tools if uses_http else {TEMPLATE_OPTIONS: {**params.extra_body.get(TEMPLATE_OPTIONS, {}), **tools}}
+        params = super().params(params, is_first=is_first, uses_http=uses_http)
         return replace(params, extra_body={**params.extra_body, **extra})
 
     def instead(self, error: str) -> Fenced | None:
@@ -84,7 +84,7 @@ class Harmony(_Raw):
 
     forms: tuple[Form, ...] = ("harmony",)
 
-    def params(self, params: SamplingParams, *, is_first: bool, is_remote: bool) -> SamplingParams:
+    def params(self, params: SamplingParams, *, is_first: bool, uses_http: bool) -> SamplingParams:
         return params
 
     def first(self, request: Request, params: SamplingParams) -> Request:
@@ -125,7 +125,7 @@ class Inline(_Raw):
     opening: str = ""
     max_calls: int = 0
 
-    def params(self, params: SamplingParams, *, is_first: bool, is_remote: bool) -> SamplingParams:
+    def params(self, params: SamplingParams, *, is_first: bool, uses_http: bool) -> SamplingParams:
         return replace(params, stop_strings=(*params.stop_strings, STOP))
 
     def first(self, request: Request, params: SamplingParams) -> Request:

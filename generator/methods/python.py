@@ -21,7 +21,7 @@ from quorum.programs.interpreter import Interpreter, Interpreters
 class WithPython:
     """A generator whose samples each have an interpreter. Call `check_interpreter` first.
 
-    On a server, samples advance independently. A local model writes one turn of all samples at a time, and their code
+    On a server, samples advance independently. Other engines write one turn of all samples at a time, and their code
     runs meanwhile.
     """
 
@@ -61,7 +61,7 @@ class WithPython:
             run(_interpreters().reserve(interpreters))
             while writing:
                 asked, running = [transcripts[i].request for i in writing], {}
-                own = protocol.params(params, is_first=not transcripts[writing[0]].parts, is_remote=False)
+                own = protocol.params(params, is_first=not transcripts[writing[0]].parts, uses_http=False)
                 for part in self.sampler.sample(asked, own):
                     i = writing[part.request]
                     if calls := transcripts[i].add(part):
@@ -97,7 +97,7 @@ class _PythonDraw:
             protocol, part = await self._first_turn()
             first = protocol.first(self._request, self._params)
             transcript = self._transcript = Transcript(protocol, first, self._sample, self._params.max_tokens)
-            params = protocol.params(self._params, is_first=False, is_remote=True)
+            params = protocol.params(self._params, is_first=False, uses_http=True)
             while calls := transcript.add(part):
                 self._turn = None
                 transcript.answer(await _outputs(interpreter, calls))
@@ -111,7 +111,7 @@ class _PythonDraw:
         """If the server refuses the protocol, all samples go on with the next one."""
         while True:
             protocol = self._generator.protocol
-            params = protocol.params(self._params, is_first=True, is_remote=True)
+            params = protocol.params(self._params, is_first=True, uses_http=True)
             try:
                 part = await self._ask(protocol.first(self._request, self._params), self._sample, params)
                 instead = protocol.instead(part.error or "")

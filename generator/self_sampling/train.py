@@ -26,9 +26,9 @@ from quorum.generator.self_sampling.report import DRAWING, write_report
 from quorum.generator.self_sampling.solution import TrainingProblem, load_training_problems
 from quorum.generator.validation import held_out_problems, ids_and_texts
 from quorum.models.loading import load_tokenizer
-from quorum.models.local.token_trees import NO_MERGING, Cost, cost_of, partition
 from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.prompts import SolutionPrompt
+from quorum.models.pytorch.token_trees import NO_MERGING, Cost, cost_of, partition
 from quorum.models.transformers_engine import TransformersEngine
 from quorum.problems import HeldOut, ProblemRow, read_problems
 from quorum.runs.ranks import is_first

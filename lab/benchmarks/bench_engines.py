@@ -20,7 +20,7 @@ from transformers import AutoModelForCausalLM
 
 from lab.benchmarks.models import random_model
 from lab.benchmarks.timing import options, print_ratio
-from quorum.loading.models import EMBEDDED_MODELS, load_generator
+from quorum.loading.by_name import EMBEDDED_MODELS, load_generator
 from quorum.models import Request, Sampler, SamplingParams
 from quorum.models.loading import load_model
 from quorum.models.prompts import PromptEncoder, SolutionPrompt

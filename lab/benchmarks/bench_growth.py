@@ -16,7 +16,7 @@ import torch
 
 from lab.benchmarks.timing import options
 from quorum.answers import extract_answer
-from quorum.loading.models import load_evaluator, load_generator
+from quorum.loading.by_name import load_evaluator, load_generator
 from quorum.models import Request, SamplingParams
 from quorum.models.prompts import solution_prompt
 from quorum.problems.arith import arith_problems

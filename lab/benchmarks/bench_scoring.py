@@ -25,9 +25,9 @@ from quorum.embedded import DEMO_SAMPLES
 from quorum.evaluator.scored_files import largest_drift
 from quorum.evaluator.scoring import Scorer, VerdictModel
 from quorum.models.loading import load_model
-from quorum.models.local.reader import Reader
-from quorum.models.local.token_trees import NO_MERGING
 from quorum.models.prompts import DEFAULT_VERDICT
+from quorum.models.pytorch.reader import Reader
+from quorum.models.pytorch.token_trees import NO_MERGING
 from quorum.problems.arith import arith_problems
 from quorum.samples import read_rows
 from quorum.training.settings import ModelSection

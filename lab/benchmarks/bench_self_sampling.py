@@ -22,7 +22,7 @@ from quorum.generator.self_sampling import train as trainer
 from quorum.generator.self_sampling.exploring import explore, policy
 from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
 from quorum.generator.self_sampling.train import SelfSamplingRun, epoch_steps, prepare
-from quorum.loading.models import EMBEDDED_MODELS
+from quorum.loading.by_name import EMBEDDED_MODELS
 from quorum.problems.arith import arith_problems
 from quorum.programs.pool import worker_pids
 from quorum.training.examples import steps_between

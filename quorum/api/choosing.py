@@ -157,7 +157,7 @@ def _loaded(evaluator: "str | Path | Evaluator | None") -> "tuple[Evaluator | No
 @explained_imports()
 def _load(name: str, _version: tuple[int, int] | None) -> "tuple[Evaluator, Mapping[str, Calibration] | None]":
     """A new version of a file is read again."""
+    from quorum.loading.by_name import load_evaluator
     from quorum.loading.calibration import load_calibrations
-    from quorum.loading.models import load_evaluator
 
     return load_evaluator(name), load_calibrations(name)

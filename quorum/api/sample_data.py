@@ -286,7 +286,7 @@ def _noting_step_scores(rows: Iterable[Row], counts: ReadCounts) -> Iterator[Row
 
 def load_judge(name: str) -> Judge:
     """A judge by the name of its model."""
-    from quorum.loading.models import load_generator
+    from quorum.loading.by_name import load_generator
 
     return Judge(load_generator(name), cache=default_cache())
 

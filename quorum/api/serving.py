@@ -9,8 +9,8 @@ import sys
 from typing import Any
 
 from quorum.errors import InputError, explained_imports
+from quorum.loading.by_name import model_folder
 from quorum.loading.local import LOCAL_TIMEOUT_S, is_local
-from quorum.loading.models import model_folder
 from quorum.loading.solving import resolved_options
 from quorum.models import Evaluator
 from quorum.models.names import members
@@ -53,8 +53,8 @@ def run_server(settings: ServeSettings, own_evaluator: Evaluator | None = None) 
     """Check the models, and serve until the process is stopped."""
     from quorum.loading.serving import NamedModels
     from quorum.server import app
-    from quorum.server.engine.process import PROCESS_NAME
     from quorum.server.history.store import SolveHistory
+    from quorum.server.worker.process import PROCESS_NAME
 
     if multiprocessing.current_process().name == PROCESS_NAME:  # it imports the main script
         raise InputError('call `quorum.serve` under `if __name__ == "__main__":`.')
@@ -85,7 +85,7 @@ def _with_local(settings: ServeSettings) -> ServeSettings:
 
 
 def _port(settings: ServeSettings) -> int:
-    """The port to listen on. vLLM has the same default as Quorum, so the default gives way to a local model server.
+    """The port to listen on. vLLM has the same default as Quorum, so ours gives way to a server on this machine.
 
     Raises:
         InputError: the user has chosen the port of a model server.

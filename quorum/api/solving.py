@@ -9,7 +9,7 @@ from threading import Lock
 from typing import Any, cast
 
 from quorum.errors import InputError, explained_imports
-from quorum.loading import models as load
+from quorum.loading import by_name as load
 from quorum.loading.calibration import load_calibrations
 from quorum.loading.solving import load_models, named_evaluator, resolved_options
 from quorum.models import Evaluator, Sampler
@@ -28,7 +28,7 @@ from quorum.types import Problem
 class Solver(SolverOptions):
     """Solves problems. The models load when the first problem is solved, and stay loaded.
 
-    Several threads may use one solver. Local models then work on one problem at a time, hosted ones on several.
+    Several threads may use one solver. In-process models then work on one problem at a time, hosted ones on several.
 
     Attributes:
         generator: `local`, a small open model that is downloaded once; `embedded`, a demonstration model; a model
@@ -73,7 +73,7 @@ class Solver(SolverOptions):
     def is_hosted(self) -> bool:
         """Whether all models are on servers, which can work on several problems at a time."""
         models = filter(load.is_model, (self.generator, self._evaluator))
-        return all(isinstance(model, str) and load.is_remote(model) for model in models)
+        return all(isinstance(model, str) and load.uses_http(model) for model in models)
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -86,7 +86,7 @@ class Solver(SolverOptions):
 
     @cached_property
     @explained_imports()
-    def _loaded(self) -> tuple[Sampler, Evaluator | None, solver.SolveOptions]:
+    def _loaded(self) -> tuple[Sampler, Evaluator | None, solver.ProblemSolverConfig]:
         """The models, and how to solve."""
         names = cast(tuple[str | Sampler, str | Evaluator | None], with_own_keys(self.generator, self.evaluator))
         options = resolved_options(*names, self)
@@ -100,7 +100,7 @@ class Solver(SolverOptions):
             affordable = default_samples(models.generator, prompt=asked.prompt, params=asked.params)
             options = replace(options, n=selector.default_samples(affordable, usual=DEFAULT_N))
             notes += few_samples_notes(affordable, "--n") if options.n == affordable else ()
-        how = solver.SolveOptions.of(
+        how = solver.ProblemSolverConfig.of(
             options, params=asked.params, prompt=asked.prompt, calibrations=calibrations, notes=notes
         )
         return models.generator, models.evaluator, how

@@ -65,8 +65,8 @@ def run(args: argparse.Namespace) -> int:
     """Score the samples, fit the calibration, and save it on the evaluator's card."""
     from quorum.commands.calibration import RISKS, calibrate, check_size
     from quorum.evaluator.scored_files import rows_to_score, scored_rows
-    from quorum.loading.models import load_evaluator
-    from quorum.models.model_folder import check_kind, is_reranker_file, local_folder, read_card, write_card
+    from quorum.loading.by_name import load_evaluator
+    from quorum.models.model_folder import check_kind, existing_folder, is_reranker_file, read_card, write_card
     from quorum.reranking.grading.grade import check_independent, grade_rows
     from quorum.samples import read_rows
 
@@ -80,7 +80,7 @@ def run(args: argparse.Namespace) -> int:
             f"{args.evaluator}: there is no such folder, and a calibration is saved in the model's folder. Download a "
             "model from the hub with: hf download NAME --local-dir FOLDER"
         )
-    args.evaluator = local_folder(str(args.evaluator), "evaluator")
+    args.evaluator = existing_folder(str(args.evaluator), "evaluator")
     check_kind(args.evaluator, "evaluator")
     files = sample_files(args.files)
     rows = list(rows_to_score(read_rows(files, options=read_options(args)), limit=args.limit))

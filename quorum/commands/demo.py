@@ -41,7 +41,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
-    from quorum.loading.models import has_embedded
+    from quorum.loading.by_name import has_embedded
     from quorum.samples.write import atomic_file
 
     content = gzip.decompress(DEMO_SAMPLES.read_bytes())

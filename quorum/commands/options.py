@@ -288,7 +288,7 @@ def bulk_evaluator(
     calibrated: bool = True,
 ) -> "Evaluator":
     """The evaluator that the options name. If there are workers, they load its model."""
-    from quorum.loading.models import engine_name, is_model, load_evaluator
+    from quorum.loading.by_name import engine_name, is_model, load_evaluator
 
     if not uses_workers(args) or not is_model(args.evaluator):  # without a model, workers get a copy
         return load_evaluator(args.evaluator, device=device, precision=precision, calibrated=calibrated)
@@ -305,10 +305,10 @@ def opened_backend(args: argparse.Namespace, *, model: str | None = None, use_gp
 
         yield RayBackend(args.workers, use_gpus=use_gpus)
     elif args.workers is None:
-        from quorum.loading.models import is_remote
+        from quorum.loading.by_name import uses_http
         from quorum.runs.batches import here, in_threads
 
-        yield in_threads if model is not None and is_remote(model) else here
+        yield in_threads if model is not None and uses_http(model) else here
     else:
         from quorum.loading.workers import worker_pool
 

@@ -122,8 +122,8 @@ def _copy(source: Path, target: Path | None) -> None:
 def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "RerankSummary":
     """Write the selected answers to a file."""
     from quorum.api.sample_data import mixed_note, model_weights, tallied_rows, weighted_rows
+    from quorum.loading.by_name import is_reranker, model_digest
     from quorum.loading.calibration import load_calibrations
-    from quorum.loading.models import is_reranker, model_digest
     from quorum.reranking.batch.files import rerank_file
     from quorum.reranking.batch.rows import RerankOptions
     from quorum.reranking.learned.reranker import Reranker

@@ -76,9 +76,9 @@ def run(args: argparse.Namespace) -> int:
     from quorum.generator.batch import SamplingPlan
     from quorum.generator.methods import find_method
     from quorum.generator.sampling import sample_file
+    from quorum.loading.by_name import check_option, model_digest
     from quorum.loading.generation import generation, generator_options
     from quorum.loading.methods import check_method, default_critic
-    from quorum.loading.models import check_option, model_digest
     from quorum.problems import read_problems
     from quorum.problems.examples import examples_file
     from quorum.runs.batches import chunk_size
@@ -184,7 +184,7 @@ def _engine_defaults(sampler: "Sampler", plan: "SamplingPlan", tally: "SampleTal
 
 
 def _shows_tokens(sampler: "Sampler", progress: Progress) -> bool:
-    """Count the tokens of a local model while it generates them. False for others, whose texts arrive whole."""
+    """Count the tokens of an in-process model while it generates them. False for others, whose texts arrive whole."""
     from quorum.embedded.model import Llama
 
     model: Any = getattr(sampler, "model", None)
@@ -199,7 +199,7 @@ def _shows_tokens(sampler: "Sampler", progress: Progress) -> bool:
 
 
 def _sampler(args: argparse.Namespace) -> "Sampler":
-    from quorum.loading.models import engine_name, load_generator
+    from quorum.loading.by_name import engine_name, load_generator
 
     if not uses_workers(args):
         return load_generator(args.generator, device=args.device, precision=args.precision, chat=args.chat)

@@ -67,7 +67,7 @@ def _column(name: str) -> str:
 def run(args: argparse.Namespace) -> int:
     from quorum.api.sample_data import sample_files
     from quorum.evaluator.scored_files import rows_to_score
-    from quorum.loading.models import check_option, model_digest, scoring_precision
+    from quorum.loading.by_name import check_option, model_digest, scoring_precision
     from quorum.samples import ReadCounts, read_rows
     from quorum.samples.by_problem import StoredRows
 
@@ -104,8 +104,8 @@ def _score(
     """Write the rows with their scores, and return what to tell about them."""
     from quorum.evaluator.generative.reply_evaluator import writes_replies
     from quorum.evaluator.scored_files import rows_in_chunk, score_file
+    from quorum.loading.by_name import evaluator_notes, fits_twice
     from quorum.loading.calibration import load_calibrations
-    from quorum.loading.models import evaluator_notes, fits_twice
     from quorum.models.capabilities import scores_alone
     from quorum.reranking.batch.confidences import RowScorer
     from quorum.reranking.options import cannot_score_alone
@@ -142,7 +142,7 @@ def _score(
 
 def _calibration(args: argparse.Namespace) -> dict[str, Any] | None:
     """The map from raw scores to the scores that are written; None for raw scores."""
-    from quorum.loading.models import model_card
+    from quorum.loading.by_name import model_card
 
     card = None if args.raw else model_card(args.evaluator, "evaluator")
     return None if card is None or card.calibration is None else card.calibration["scores"]
@@ -167,7 +167,7 @@ def _summary(tally: "ScoreTally | None", evaluator: "Evaluator") -> str:
 def _drift(evaluator: "Evaluator", rows: "StoredRows", args: argparse.Namespace) -> str:
     """Compare some scores with those in fp32, where each solution is scored alone."""
     from quorum.evaluator.scored_files import largest_drift
-    from quorum.loading.models import load_evaluator
+    from quorum.loading.by_name import load_evaluator
 
     exact = load_evaluator(args.evaluator, device=args.device, precision="fp32", calibrated=not args.raw)
     scores: list[float | None] = []

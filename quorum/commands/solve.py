@@ -108,7 +108,7 @@ def _write(lines: Iterable[str], output: Path | None) -> None:
 
 def _settings(solver: "Solver", args: argparse.Namespace) -> dict[str, Any]:
     """What decides the answers and their form. A run with other settings cannot be resumed."""
-    from quorum.loading.models import engine_name, model_digest
+    from quorum.loading.by_name import engine_name, model_digest
     from quorum.models.model_folder import Kind
     from quorum.models.prompts import SolutionPrompt
     from quorum.models.remote.api_keys import recorded_name, with_own_keys

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import cast
 
 from quorum.embedded.familiar import PHRASES, is_learned_story, read_phrases
-from quorum.loading.models import EMBEDDED, EMBEDDED_MODELS, is_model, load_evaluator, model_card
+from quorum.loading.by_name import EMBEDDED, EMBEDDED_MODELS, is_model, load_evaluator, model_card
 from quorum.models import Evaluator
 from quorum.models.names import COMPARE
 from quorum.reranking.strategy_selector import Calibration

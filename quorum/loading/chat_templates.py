@@ -5,7 +5,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from quorum.loading.models import is_remote, model_folder
+from quorum.loading.by_name import model_folder, uses_http
 from quorum.models.model_folder import check_hub_model
 from quorum.models.vllm_names import split_vllm
 from quorum.terminal import say
@@ -21,7 +21,7 @@ def chat_template(name: str) -> str:
 
 def warn_if_turns_never_end(name: str) -> None:
     """Warn about a base model that ships a template, as Qwen2.5's do: its turns end with a token that is no end."""
-    template = "" if is_remote(name) else chat_template(name)
+    template = "" if uses_http(name) else chat_template(name)
     if not template or "eos_token" in template:
         return
     tokenizer = _settings(name, TOKENIZER)

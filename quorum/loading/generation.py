@@ -7,9 +7,9 @@ from typing import Any
 
 from quorum.config import check_recipe
 from quorum.errors import InputError
+from quorum.loading.by_name import EMBEDDED, model_card, model_folder, uses_http
 from quorum.loading.chat_templates import chat_template, warn_if_turns_never_end
 from quorum.loading.local import LOCAL_SAMPLING, is_local, local_max_tokens
-from quorum.loading.models import EMBEDDED, is_remote, model_card, model_folder
 from quorum.models import Sampler, SamplingParams
 from quorum.models.model_folder import ModelCard, check_hub_model
 from quorum.models.names import members
@@ -94,7 +94,7 @@ def _shared_prompt(names: Sequence[str], options: PromptOptions) -> SolutionProm
 
 def with_stop(params: SamplingParams, name: str, prompt: SolutionPrompt, options: PromptOptions) -> SamplingParams:
     """Stop a model that continues plain text before it invents another problem."""
-    for one in members(name) if options.chat is None and not is_remote(name) else ():
+    for one in members(name) if options.chat is None and not uses_http(name) else ():
         if model_card(one, "generator") is None:
             warn_if_turns_never_end(one)
     is_base = prompt.text == PROMPTS["solution"] and _is_plain(name, options)
@@ -111,8 +111,8 @@ def solution_prompt_of(card: ModelCard | None, options: PromptOptions) -> Soluti
 
 
 def _own_defaults(name: str) -> dict[str, float]:
-    """The sampling parameters in a local model's generation_config.json; empty if it has none."""
-    if is_remote(name):
+    """The sampling parameters in an in-process model's generation_config.json; empty if it has none."""
+    if uses_http(name):
         return {}
     folder = model_folder(name, "generator")
     if folder is not None:
@@ -136,7 +136,7 @@ def _is_plain(name: str, options: PromptOptions) -> bool:
     """Whether a model is known to read plain text. Of several models, whether any is."""
     if len(several := members(name)) > 1:
         return any(_is_plain(one, options) for one in several)
-    if options.chat is not None or is_remote(name):
+    if options.chat is not None or uses_http(name):
         return options.chat is False
     card = model_card(name, "generator")
     return not (chat_template(name) if card is None else card.chat)

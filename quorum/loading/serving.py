@@ -1,16 +1,16 @@
-"""The models of a server, loaded in its engine process."""
+"""The models of a server, loaded in its worker process."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
 from quorum.errors import explained_imports
+from quorum.loading.by_name import EMBEDDED, asked_model, asks_generator, uses_http
 from quorum.loading.calibration import load_calibrations
-from quorum.loading.models import EMBEDDED, asked_model, asks_generator, is_remote
 from quorum.loading.solving import load_models, named_evaluator
 from quorum.models import Evaluator, Sampler
 from quorum.models.capabilities import asked_sampler
-from quorum.server.engine import Models
+from quorum.server.worker import Models
 from quorum.solving.options import SolverOptions
 
 
@@ -38,22 +38,22 @@ class NamedModels:
             evaluator=evaluator,
             calibrations=load_calibrations(name),
             notices=loaded.notes,
-            shares_batches=not is_remote(self.generator),
-            evaluator_is_remote=name is not None and is_remote(name),
+            shares_batches=not uses_http(self.generator),
+            evaluator_uses_http=name is not None and uses_http(name),
             before_sampling=_before_passes(sampler),
             before_scoring=_before_passes(asked_sampler(evaluator) or evaluator),
         )
 
     @property
     def modules(self) -> tuple[str, ...]:
-        """Modules that are slow to import, for the process that engines are forked from."""
+        """Modules that are slow to import, for the process that workers are forked from."""
         modules = {"quorum.loading.serving"}
         for name in filter(None, (self.generator, self.named_evaluator)):
             if asks_generator(name):
                 modules.add("quorum.evaluator.generative.methods")
             if asked_model(name) == EMBEDDED:
                 modules.add("quorum.embedded.engines")
-            elif is_remote(name):
+            elif uses_http(name):
                 modules |= {"quorum.models.openai_engine", "quorum.evaluator.generative.reply_evaluator"}
             else:
                 modules |= {"quorum.models.transformers_engine", "quorum.evaluator.scoring"}
@@ -61,7 +61,7 @@ class NamedModels:
 
 
 def _before_passes(engine: Sampler | Evaluator | None) -> Callable[[Callable[[], None]], None] | None:
-    """Registers a function to call before each forward pass of a local model. It can end unneeded work."""
+    """Registers a function to call before each forward pass of an in-process model. It can end unneeded work."""
     model: Any = getattr(engine, "model", None)
     model = getattr(getattr(model, "reader", None), "model", model)  # an evaluator wraps its model in a reader
     if not hasattr(model, "register_forward_pre_hook"):

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, replace
 
-from quorum.loading import models as load
+from quorum.loading import by_name as load
 from quorum.loading.calibration import before_loading, load_calibrations
 from quorum.loading.generation import Generation, generation, generator_options
 from quorum.loading.local import LOCAL, LOCAL_N, is_local, local_race

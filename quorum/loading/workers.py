@@ -8,10 +8,10 @@ from functools import cache, partial
 from typing import Any, TypeVar, cast
 
 from quorum.errors import QuorumError
-from quorum.loading.models import EMBEDDED, asked_model, is_model, is_remote, load_evaluator, load_generator
+from quorum.loading.by_name import EMBEDDED, asked_model, is_model, load_evaluator, load_generator, uses_http
 from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
-from quorum.models.adapter import EvaluatorAdapter, Result
 from quorum.models.capabilities import for_request
+from quorum.models.evaluator_wrapper import EvaluatorWrapper, Result
 from quorum.models.names import COMPARE, NUM_VERDICTS, VERDICTS
 from quorum.models.options import Precision
 from quorum.models.remote.sample_tasks import Draw, DrawsInTasks
@@ -27,7 +27,7 @@ class WorkerGenerator:
     """A generator that each worker loads, and keeps.
 
     Attributes:
-        name: see `quorum.loading.models.engine_name`.
+        name: see `quorum.loading.by_name.engine_name`.
         model, device, precision, chat: see `load_generator`.
         in_vllm: the model's name for vLLM, which is tried first; see `preferring_vllm`.
     """
@@ -44,7 +44,7 @@ class WorkerGenerator:
 
     @property
     def has_slots(self) -> bool:
-        return is_remote(self.model)
+        return uses_http(self.model)
 
     def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
         """Only for a model on a server; see `DrawsInTasks`."""
@@ -52,7 +52,7 @@ class WorkerGenerator:
 
 
 @dataclass(frozen=True, slots=True)
-class WorkerEvaluator(EvaluatorAdapter):
+class WorkerEvaluator(EvaluatorWrapper):
     """An evaluator that each worker loads, and keeps.
 
     Attributes:
@@ -96,7 +96,7 @@ def worker_pool(workers: int, *, model: str | None, device: str | None) -> Pool:
 
 def needs_device(model: str) -> bool:
     """Whether a model runs in PyTorch or vLLM on this machine."""
-    return is_model(model) and not is_remote(model) and asked_model(model) != EMBEDDED
+    return is_model(model) and not uses_http(model) and asked_model(model) != EMBEDDED
 
 
 def preferring_vllm(model: str, options: Mapping[str, Any] | bool | None) -> str | None:

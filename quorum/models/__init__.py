@@ -1,7 +1,7 @@
 """Engines run language models. Start with `protocols.py`, which they all implement, and `prompts.py`.
 
 The engines are `transformers_engine.py`, `openai_engine.py`, `vllm_engine.py` and `scripted.py`. Their machinery is in
-`local/` and `remote/`.
+`pytorch/` and `remote/`.
 """
 
 from quorum.models.protocols import (

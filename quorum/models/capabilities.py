@@ -14,7 +14,7 @@ from quorum.models.protocols import CheckingEvaluator, Critique, Evaluator, Samp
 if TYPE_CHECKING:
     from quorum.models.remote.sample_tasks import DrawsInTasks
 
-# `EvaluatorAdapter` has the optional methods.
+# `EvaluatorWrapper` has the optional methods.
 ATTRIBUTES = ("scores_alone", "num_checks", "note", "min_score", "waits_for_samples")
 
 

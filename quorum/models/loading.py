@@ -39,7 +39,7 @@ from transformers.utils import logging
 
 from quorum.errors import InputError
 from quorum.models.memory import GIB, available_bytes
-from quorum.models.model_folder import Kind, ModelCard, check_hub_model, check_kind, local_folder, read_card
+from quorum.models.model_folder import Kind, ModelCard, check_hub_model, check_kind, existing_folder, read_card
 from quorum.models.options import Precision
 from quorum.terminal import said_if_slow
 
@@ -344,7 +344,7 @@ def load_model(
     if dtype != "auto" and dtype not in DTYPES:
         raise InputError(f"dtype must be auto, {', '.join(DTYPES)}; got {dtype!r}.")
     torch_device = _device(device)
-    folder = local_folder(name)
+    folder = existing_folder(name)
     if folder is not None and kind is not None:
         check_kind(folder, kind)
     logging.disable_progress_bar()  # type: ignore[no-untyped-call]  # reading weights takes a moment

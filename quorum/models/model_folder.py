@@ -84,7 +84,7 @@ def _reads_model(folder: Path) -> bool:
     return (folder / PROBE).is_file() or is_activated_lora(folder)
 
 
-def local_folder(name: str, kind: Kind = "generator") -> Path | None:
+def existing_folder(name: str, kind: Kind = "generator") -> Path | None:
     """The checked folder of a model; None for a name on the hub, which is NAME or OWNER/NAME.
 
     The folder of a training run stands for the model in it; of two models, for that of this kind.

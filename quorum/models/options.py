@@ -61,9 +61,9 @@ class GeneratorOptions(PromptOptions):
     )
     extra_body: dict[str, Any] | None = Field(
         default=None,
-        description='extra fields for the server, in JSON; {"chat_template_kwargs": {...}} works with local models too',
+        description='extra fields for the server, in JSON; {"chat_template_kwargs": {...}} also works without a server',
     )
     precision: Precision | None = Field(
         default=None,
-        description="precision of a local model; by default that of its weights, if the processor supports it",
+        description="precision of an in-process model; by default that of its weights, if the processor supports it",
     )

@@ -287,7 +287,9 @@ class PromptEncoder:
         """
         others = params.extra_body.keys() - {TEMPLATE_OPTIONS}
         if others:
-            raise InputError(f"a local model has no {', '.join(sorted(others))}. It reads only {TEMPLATE_OPTIONS}.")
+            raise InputError(
+                f"an in-process model has no {', '.join(sorted(others))}. It reads only {TEMPLATE_OPTIONS}."
+            )
         if request.is_raw:
             return EncodedPrompt(self._tokens(request.prompt, special=False), reasons=self.reasons)
         if not self.chat:

@@ -26,7 +26,7 @@ class SamplingParams:
         max_tokens: maximum length of a completion, not counting the end-of-sequence token. None uses the default; see
             `token_limit`.
         stop_strings: end the text before the first of these strings.
-        extra_body: further fields for a server's API. A local model reads only `chat_template_kwargs`.
+        extra_body: further fields for a server's API. An in-process model reads only `chat_template_kwargs`.
         explicit: names of the fields that someone has chosen. A server gets these even where they change nothing, such
             as `top_k` 0, because it may have limits of its own.
         num_alternatives: log-probabilities that a server returns for each token; more than 1 fills
@@ -83,7 +83,7 @@ class Request:
         samples: the number that each seed's sample has in its problem; by default 0, 1, 2, ...
         slots: limits how many samples run at a time, and cancels them; see `quorum.models.slots`.
         api_messages: messages in OpenAI's format, with tool calls, tool results or content parts. A chat server gets
-            them unchanged, instead of `messages`. Local models ignore them.
+            them unchanged, instead of `messages`. In-process models ignore them.
         on_text: called with the index of the seed and each new piece of text or reasoning, from any thread. It must not
             block. A sample that is drawn again after a failure starts over. Only engines for servers call it.
         is_raw: `prompt` is in the model's chat format already, and may end within a reply. It is sent as plain text.

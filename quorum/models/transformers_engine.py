@@ -16,16 +16,16 @@ from typing import Any
 import torch
 
 from quorum.models.loading import LoadedModel, threads_for
-from quorum.models.local.batches import split_padded
-from quorum.models.local.decoding import BatchDecoder, common_prefix
-from quorum.models.local.generating import GenerateDecoder
-from quorum.models.local.kv_cache import ForwardPass, num_cached_layers, right_aligned, values_per_token
-from quorum.models.local.prefix_cache import PrefixCache
-from quorum.models.local.stepping import rejected, sample_in_steps
-from quorum.models.local.text_rows import PromptSamples, TextRow, TextRules
-from quorum.models.local.token_sampling import mixed_seeds
 from quorum.models.prompts import EncodedPrompt, PromptEncoder, TokenIds, uses_chat
 from quorum.models.protocols import Completion, Request, SamplingParams
+from quorum.models.pytorch.batches import split_padded
+from quorum.models.pytorch.decoding import BatchDecoder, common_prefix
+from quorum.models.pytorch.generating import GenerateDecoder
+from quorum.models.pytorch.kv_cache import ForwardPass, num_cached_layers, right_aligned, values_per_token
+from quorum.models.pytorch.prefix_cache import PrefixCache
+from quorum.models.pytorch.stepping import rejected, sample_in_steps
+from quorum.models.pytorch.text_rows import PromptSamples, TextRow, TextRules
+from quorum.models.pytorch.token_sampling import mixed_seeds
 from quorum.models.token_probs import token_probs
 from quorum.samples.fields.chat import bare_solution
 
@@ -279,7 +279,7 @@ class TransformersEngine:
 
 @dataclass(frozen=True, slots=True)
 class _Batch:
-    """The samples of one call; see `quorum.models.local.stepping.Batch`."""
+    """The samples of one call; see `quorum.models.pytorch.stepping.Batch`."""
 
     decoder: BatchDecoder | GenerateDecoder
     sources: Sequence[PromptSamples]

@@ -11,10 +11,10 @@ from typing import Any
 
 from quorum.errors import InputError, QuorumError, unknown
 from quorum.models.loading import load_tokenizer
-from quorum.models.local.stepping import rejected, sample_in_steps
-from quorum.models.model_folder import local_folder, read_card
+from quorum.models.model_folder import existing_folder, read_card
 from quorum.models.prompts import PromptEncoder, TokenIds, uses_chat
 from quorum.models.protocols import Completion, FinishReason, Request, SamplingParams
+from quorum.models.pytorch.stepping import rejected, sample_in_steps
 from quorum.models.token_probs import token_probs
 
 ENVIRONMENT = {
@@ -68,7 +68,7 @@ class VllmEngine:
             if option in FIXED:
                 raise InputError(f"vLLM's option {option} is always {FIXED[option]}, so that no code runs. Remove it.")
             raise InputError(str(unknown("vLLM option", option, sorted(known))).partition(" Available")[0])
-        folder, tokenizer = local_folder(name), load_tokenizer(name)
+        folder, tokenizer = existing_folder(name), load_tokenizer(name)
         # A server runs its engine as a daemon, which Python forbids to have children. vLLM starts one for each GPU.
         multiprocessing.current_process().daemon = False
         try:
@@ -197,7 +197,7 @@ class _Runner:
 
 
 class _Batch:
-    """The samples of one call; see `quorum.models.local.stepping.Batch`.
+    """The samples of one call; see `quorum.models.pytorch.stepping.Batch`.
 
     Attributes:
         running: (request, sample) by vLLM's id.

@@ -24,8 +24,8 @@ from quorum.evaluator.scored_files import rows_to_score, score_file
 from quorum.generator.batch import SamplingPlan
 from quorum.generator.sampling import sample_file
 from quorum.generator.ssft.recipe import SsftRecipe
+from quorum.loading.by_name import engine_name, load_evaluator, load_generator, model_card, uses_http
 from quorum.loading.generation import solution_prompt_of, with_stop
-from quorum.loading.models import engine_name, is_remote, load_evaluator, load_generator, model_card
 from quorum.loading.workers import WorkerEvaluator, WorkerGenerator, needs_device, preferring_vllm
 from quorum.models import SamplingParams
 from quorum.models.model_folder import MODEL_FILES, content_digest
@@ -209,7 +209,7 @@ def sample_problems(
         if backend is None:
             sample(
                 load_generator(model, chat=options.chat),
-                backend=in_threads if is_remote(model) else here,
+                backend=in_threads if uses_http(model) else here,
                 on_completion=lambda completion: progress.add(1, tokens=completion.num_tokens),
             )
         else:

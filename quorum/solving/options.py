@@ -1,7 +1,7 @@
 """The options of a solver, each declared once with its type, default and help.
 
 `quorum.Solver` inherits them, and the flags of the commands are made from them. The server's settings and requests pass
-them on by name, and so does `SolveOptions.of`. `tests/end_to_end/test_options.py` takes each through every route.
+them on by name, as does `ProblemSolverConfig.of`. `tests/end_to_end/test_options.py` takes each through every route.
 """
 
 from collections.abc import Mapping

@@ -53,7 +53,7 @@ from quorum.types import Candidate, Problem
 
 
 @dataclass(frozen=True, kw_only=True)
-class SolveOptions(SelectorOptions):
+class ProblemSolverConfig(SelectorOptions):
     """How to solve; see also `SelectorOptions`.
 
     Attributes:
@@ -109,7 +109,7 @@ class ProblemSolver:
         InputError: an option is out of range, or the options do not work together; see `make_selector`.
     """
 
-    def __init__(self, sampler: Sampler, evaluator: Evaluator | None = None, *, options: SolveOptions) -> None:
+    def __init__(self, sampler: Sampler, evaluator: Evaluator | None = None, *, options: ProblemSolverConfig) -> None:
         _check(options)
         method, num_rounds = find_method(options.method, options.rounds)
         if num_rounds > 1:
@@ -368,7 +368,7 @@ def check_rounds(options: SelectorOptions, stop: StopRule | None) -> None:
         raise InputError("--max-risk is calibrated for independent samples, which later rounds are not. Leave it out.")
 
 
-def _check(options: SolveOptions) -> None:
+def _check(options: ProblemSolverConfig) -> None:
     if options.num_samples < 1:
         raise InputError(f"`num_samples` must be at least 1; got {options.num_samples}")
     if options.params.temperature == 0 and options.num_samples > 1:

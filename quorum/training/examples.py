@@ -21,7 +21,7 @@ import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from quorum.models.local.batches import round_up, split_padded
+from quorum.models.pytorch.batches import round_up, split_padded
 from quorum.training.settings import RunSection
 
 ROWS = 4  # with rounded sizes, larger batches have a multiple of this many rows

@@ -22,8 +22,8 @@ from torch.nn import functional
 from torch.utils.checkpoint import checkpoint
 
 from quorum.errors import InputError
-from quorum.models.local.batches import logits_at
-from quorum.models.local.token_trees import Cost, grow, nodes_at, reads_of, to_rows
+from quorum.models.pytorch.batches import logits_at
+from quorum.models.pytorch.token_trees import Cost, grow, nodes_at, reads_of, to_rows
 from quorum.training.examples import Examples, TokenBatch, collate, collate_packed
 
 LOGITS_PER_CHUNK = 2**27  # 0.5 GiB in fp32

@@ -22,9 +22,9 @@ from transformers.models.auto.modeling_auto import MODEL_FOR_CAUSAL_LM_MAPPING_N
 
 from quorum.errors import InputError
 from quorum.models.loading import language_model_class, read_config, read_weights
-from quorum.models.local.batches import round_up
-from quorum.models.model_folder import local_folder
+from quorum.models.model_folder import existing_folder
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS
+from quorum.models.pytorch.batches import round_up
 from quorum.training.settings import LoraSection, ModelSection
 
 PAD, EOS = "<pad>", "<eos>"
@@ -90,7 +90,7 @@ def base_model(
 
 def model_source(name: str) -> str:
     """Where the configuration and the tokenizer of `model.from` are. The folder of a run stands for its model."""
-    return name if Path(name, "config.json").is_file() else str(local_folder(name) or name)
+    return name if Path(name, "config.json").is_file() else str(existing_folder(name) or name)
 
 
 def model_config(section: ModelSection, tokenizer: PreTrainedTokenizerBase) -> PreTrainedConfig:
@@ -154,7 +154,7 @@ def load_model(
     Raises:
         InputError: there is no such model, or its weights are incomplete or not safetensors.
     """
-    source = str(local_folder(name) or name)
+    source = str(existing_folder(name) or name)
     factory = language_model_class(read_config(source))
     model: PreTrainedModel = read_weights(factory, source, dtype=dtype or "auto", attn_implementation=attention)
     return model

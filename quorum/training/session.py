@@ -13,8 +13,8 @@ from transformers import PreTrainedModel, PreTrainedTokenizerBase
 
 from quorum.config import resolved
 from quorum.models.loading import DTYPES, cpu_has_bf16
-from quorum.models.local.token_trees import num_parameters
 from quorum.models.model_folder import ModelCard, write_card
+from quorum.models.pytorch.token_trees import num_parameters
 from quorum.models.transformers_engine import WIDTH
 from quorum.samples.write import atomic_folder, remove_folder, unfinished_folder
 from quorum.training.deepspeed_config import deepspeed_config, zero_stage

@@ -17,7 +17,6 @@ from quorum.reranking.candidates import candidate_set
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, RERANKER, STRATEGIES
 from quorum.samples.fields.chat import bare_solution, question_text, split_reply
 from quorum.samples.rows import Row
-from quorum.server.engine.candidates import rerank_response
 from quorum.server.middleware.body import JsonRoute
 from quorum.server.routes import (
     MAX_CANDIDATES,
@@ -38,6 +37,7 @@ from quorum.server.routes import (
 )
 from quorum.server.routes.openapi import MODEL_ERRORS, responses
 from quorum.server.service import Service, json_response, service_of
+from quorum.server.worker.candidates import rerank_response
 from quorum.solving.options import SolverOptions, selector_options
 from quorum.types import Candidate
 
@@ -115,7 +115,7 @@ class RerankRequest(Body):
         return self.candidates[0].score is not None
 
     def suits(self, selector: Mapping[str, Any]) -> bool:
-        """Whether the server's evaluator takes part; see `EngineProcess.selector`.
+        """Whether the server's evaluator takes part; see `WorkerProcess.selector`.
 
         It does if it gets what it needs. The client's scores replace its own, but a reranker still chooses.
         """
@@ -166,7 +166,7 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
         await service.first_load()
     fields = {**service.defaults, **given_options(body), "question": body.question}
     texts = [(candidate.text or "") + (candidate.reasoning or "") for candidate in body.candidates]
-    if service.engine.models.get("evaluator") is not None and body.suits(service.engine.selector):
+    if service.worker.models.get("evaluator") is not None and body.suits(service.worker.selector):
         fields["rows"] = [candidate.as_row() for candidate in body.candidates]
         return json_response(await service.evaluate(request, "rerank", fields, texts=texts))
     # The server's defaults are for its evaluator.

@@ -31,9 +31,9 @@ async def readyz(request: Request) -> Response:
     service = service_of(request)
     if service.is_draining:
         raise retry_later(503, "The server is shutting down.", 1)
-    if not service.engine.is_ready:
+    if not service.worker.is_ready:
         raise retry_later(503, "The models are loading.", 1)
-    if not await service.model_server.is_up(service.engine):
+    if not await service.model_server.is_up(service.worker):
         raise retry_later(503, "The model server does not answer.", 2)
     if service.admission.is_nearly_full:
         raise retry_later(503, "The queue is nearly full.", 1)

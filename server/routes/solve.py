@@ -1,4 +1,4 @@
-"""`POST /v1/solve`: answers one question, from the cache or by a job in the engine process."""
+"""`POST /v1/solve`: answers one question, from the cache or by a job in the worker process."""
 
 import hashlib
 import json
@@ -20,8 +20,6 @@ from quorum.reranking.stopping.rules import parse_rule, settling_strategies
 from quorum.server.clients.connection import KEEP_ALIVE, EventStream, event_bytes, unless_disconnected
 from quorum.server.clients.request_context import RequestContext, context_of
 from quorum.server.defaults import Size, request_defaults, sample_size, solve_timeout_s
-from quorum.server.engine import Event
-from quorum.server.engine.process import Events, ShuttingDown, TimeLimit, next_event
 from quorum.server.errors import INTERNAL_ERROR, problem
 from quorum.server.history.store import SolveRecord
 from quorum.server.middleware.body import JsonRoute
@@ -41,6 +39,8 @@ from quorum.server.routes import (
 from quorum.server.routes.openapi import MODEL_ERRORS, responses
 from quorum.server.service import TEXT_TIMEOUT_S, Service, json_response, service_of
 from quorum.server.settings import ServeSettings
+from quorum.server.worker import Event
+from quorum.server.worker.process import Events, ShuttingDown, TimeLimit, next_event
 from quorum.solving.options import DEFAULTS, NONE
 
 REMEDY = "Lower `n` or `max_tokens`, or raise `timeout_s`."
@@ -112,7 +112,7 @@ class QuestionRun:
     """One question of one request.
 
     Args:
-        chat: for a conversation, its `earlier` messages and more; see `quorum.server.engine.conversations`. The answer
+        chat: for a conversation, its `earlier` messages and more; see `quorum.server.worker.conversations`. The answer
             then has a `reply`.
     """
 
@@ -125,11 +125,11 @@ class QuestionRun:
         chat: Mapping[str, Any] | None = None,
     ) -> None:
         self.service, self.context, self.question, self._chat = service, context, body.question, chat
-        self.settings, size = body.settings(service.settings, service.engine.sampling)
+        self.settings, size = body.settings(service.settings, service.worker.sampling)
         self._note, self._num_tokens = size.note, size.n * size.max_tokens
         timeout_s = body.timeout_s or solve_timeout_s(
             service.settings,
-            service.engine.sampling,
+            service.worker.sampling,
             max_tokens=size.max_tokens,
             rounds=1 if self.settings["stop"] is None else math.ceil(self.settings["n"] / DEFAULT_SLOTS),
         )
@@ -159,7 +159,7 @@ class QuestionRun:
         """
         key = cache_key(
             owner=self.context.caller.name, question=self.question, chat=self._chat, settings=self.settings,
-            models=self.service.engine.models, note=self._note,
+            models=self.service.worker.models, note=self._note,
         )  # fmt: skip
         cached = self.service.cache.get(key)
         if cached is not None:
@@ -213,12 +213,12 @@ class QuestionRun:
         cancelled = {fields["sample"] for event, fields in seen if event == "cancelled"}
         samples = [fields for event, fields in seen if event == "candidate" and fields["sample"] not in cancelled]
         if all(fields["finish_reason"] == "error" for fields in samples) or self.settings["max_risk"] is not None:
-            if self.service.engine.is_ending:
+            if self.service.worker.is_ending:
                 raise ShuttingDown
             raise TimeLimit(f"There was no answer within {self._limit_s:g} seconds. {REMEDY}")
-        is_ending = self.service.engine.is_ending
+        is_ending = self.service.worker.is_ending
         limit = "before the server shut down." if is_ending else f"within {self._limit_s:g} seconds. {REMEDY}"
-        self.service.engine.hurry(job, limit)
+        self.service.worker.hurry(job, limit)
 
     def _record(self, solved: dict[str, Any]) -> dict[str, Any]:
         """Add the answer to metrics, log and history; return it with its ID."""

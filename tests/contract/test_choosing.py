@@ -19,7 +19,7 @@ from starlette.testclient import TestClient
 
 import quorum
 from quorum.cli import main
-from quorum.loading import models
+from quorum.loading import by_name
 from quorum.models import Completion
 from quorum.models.names import ASKING, COMPARE, VERDICTS
 from quorum.reranking.scoring_rules import SCORING_RULES
@@ -41,7 +41,7 @@ FOLDERS: dict[str, Callable[[Path], Path]] = {
 }
 EVALUATORS = ("none", "embedded", *(f"{method}embedded" for method in ASKING), *FOLDERS, NEW, OLD)
 COMPARING = (f"{COMPARE}embedded", OLD)
-CALIBRATED = str(models.EMBEDDED_MODELS / "evaluator")  # under the name `embedded`, only for stories
+CALIBRATED = str(by_name.EMBEDDED_MODELS / "evaluator")  # under the name `embedded`, only for stories
 FIRST_VERSION = {"kind": "reranker", "version": 1, "checks": {"share": {"weight": 2.0}, "tokens": {"weight": -1}}}
 
 
@@ -169,7 +169,7 @@ def cells(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], 
     question = next(text for text in by_length if len({quorum.extract(r["generation"]) for r in rows_of(text, 4)}) == 4)
     found: dict[str, Cell] = {}
     with contextlib.ExitStack() as stack, pytest.MonkeyPatch.context() as patch:
-        patch.setattr(models, "load_generator", load_recorded)
+        patch.setattr(by_name, "load_generator", load_recorded)
         patch.setitem(SELECTORS, Shortest.name, Shortest())
 
         def cell(kind: str) -> Cell:
@@ -179,7 +179,7 @@ def cells(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], 
                 load = RecordedModels(None if name == "none" else name)
                 app = create_app(ServeSettings(), load, preload=["tests.recorded_models"])
                 server = stack.enter_context(TestClient(app, base_url="http://localhost"))
-                wait_until(lambda: app.state.service.engine.is_ready and app.state.service.text_engine.is_ready)
+                wait_until(lambda: app.state.service.worker.is_ready and app.state.service.text_worker.is_ready)
                 found[kind] = Cell(folder, server, name, question, 4)
             return found[kind]
 
@@ -336,7 +336,7 @@ def test_named_scores_reach_the_selector(cells: Callable[[str], Cell], tmp_path:
     quorum.train_reranker(taught, scores=["oracle_score"]).save(reranker)
     app = create_app(ServeSettings(), RecordedModels(reranker), preload=["tests.recorded_models"])
     with TestClient(app, base_url="http://localhost") as server:
-        wait_until(lambda: app.state.service.engine.is_ready)
+        wait_until(lambda: app.state.service.worker.is_ready)
         for favourite in (0, 3):
             scores = [0.9 if i == favourite else 0.1 for i in range(4)]
             rows = [{**row, "oracle_score": score} for row, score in zip(cell.rows, scores, strict=True)]

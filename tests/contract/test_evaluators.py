@@ -10,15 +10,15 @@ import pytest
 from quorum.errors import InputError
 from quorum.evaluator.generative.methods import comparisons, written_verdicts
 from quorum.evaluator.generative.reply_evaluator import LabelEvaluator
-from quorum.loading.models import load_evaluator
+from quorum.loading.by_name import load_evaluator
 from quorum.loading.workers import WorkerEvaluator
 from quorum.models import Evaluator, capabilities
 from quorum.models.loading import load_model
 from quorum.models.model_folder import ModelCard
 from quorum.models.scripted import ScriptedEngine
 from quorum.models.transformers_engine import TransformersEngine
-from quorum.server.engine.jobs import Job
-from quorum.server.engine.shared_evaluator import JobEvaluator, SharedEvaluator
+from quorum.server.worker.jobs import Job
+from quorum.server.worker.shared_evaluator import JobEvaluator, SharedEvaluator
 from tests.reward_server import RewardStandIn
 from tests.tiny_models import save_tiny_model
 from tests.tiny_rewards import KINDS, save_tiny_probe, save_tiny_reward

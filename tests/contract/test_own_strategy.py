@@ -14,7 +14,7 @@ from quorum.models import SamplingParams
 from quorum.models.scripted import ScriptedEngine
 from quorum.reranking.stopping import parse_rule
 from quorum.reranking.strategies import STRATEGIES, Strategy, register
-from quorum.solving.solver import ProblemSolver, SolveOptions
+from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Problem
 from tests.own_strategies import SQUARE, registered
 from tests.processes import HANGS_S
@@ -70,7 +70,9 @@ def test_solve_chooses_by_it(stop: str | None) -> None:
 
     engine = ScriptedEngine(lambda prompt, seed: f"#### {1 if seed % 3 == 0 else 2}", name="scripted generator")
     rule = None if stop is None else parse_rule(stop)
-    options = SolveOptions(num_samples=24, params=SamplingParams(temperature=1.0), strategy="w.square", stop=rule)
+    options = ProblemSolverConfig(
+        num_samples=24, params=SamplingParams(temperature=1.0), strategy="w.square", stop=rule
+    )
     solution = ProblemSolver(engine, Evaluator(), options=options).solve(Problem("p", "What is 1 + 0?"))
     assert solution.strategy == "w.square"
     assert solution.answer is not None

@@ -10,11 +10,11 @@ import pytest
 import torch
 
 from quorum.errors import InputError
-from quorum.loading.models import load_evaluator
+from quorum.loading.by_name import load_evaluator
 from quorum.models import Request, SamplingParams
 from quorum.models.loading import load_model
-from quorum.models.local.token_trees import cost_of
 from quorum.models.prompts import DEFAULT_PROMPT, PromptEncoder
+from quorum.models.pytorch.token_trees import cost_of
 from quorum.models.transformers_engine import TransformersEngine
 
 FOLDER = Path(os.environ.get("QUORUM_TEST_MODELS", "nowhere")) / "smollm2-135m"

@@ -22,7 +22,7 @@ from tests.scripted_server import ScriptedServer, scripted_server
 from tests.slow_job import descendants
 
 CANDIDATES = [{"text": "so it is \\boxed{5}"}, {"text": "#### 6"}]
-BODIES: dict[str, dict[str, Any]] = {  # valid requests that each need an engine process
+BODIES: dict[str, dict[str, Any]] = {  # valid requests that each need a worker process
     "/v1/solve": {"question": "2 + 3", "n": 1},
     "/v1/rerank": {"question": "2 + 3", "candidates": CANDIDATES, "strategy": "w.rr"},
     "/v1/score": {"question": "2 + 3", "solutions": ["#### 5"]},
@@ -121,7 +121,7 @@ def test_500(client: httpx.Client, path: str) -> None:
 
 @pytest.fixture(scope="module")
 def frozen() -> Iterator[ScriptedServer]:
-    """A server whose engine processes are suspended. It waits for bodies and for answers, but not for long."""
+    """A server whose worker processes are suspended. It waits for bodies and for answers, but not for long."""
     keys = [
         {"name": name, "sha256": hashlib.sha256(key.encode()).hexdigest(), "concurrent": limit}
         for (name, key), limit in zip(KEYS.items(), (None, 1), strict=True)

@@ -6,7 +6,7 @@ import pytest
 
 from lab.studies.recorded_server import RecordedServer
 from quorum.generator.methods.python import WithPython
-from quorum.loading.models import load_generator
+from quorum.loading.by_name import load_generator
 from quorum.models import Request, SamplingParams
 from quorum.models.loading import load_model
 from quorum.models.mixed_sampler import MixedSampler

@@ -8,9 +8,9 @@ from starlette.testclient import TestClient
 from quorum.models import SamplingParams
 from quorum.models.scripted import ScriptedEngine
 from quorum.server.app import create_app
-from quorum.server.engine import Models
 from quorum.server.history.store import SolveHistory
 from quorum.server.settings import load_settings
+from quorum.server.worker import Models
 from tests.scripted_models import says
 
 

@@ -15,8 +15,8 @@ from quorum.cli import COMMANDS
 from quorum.commands.train import TRAINERS
 from quorum.samples import Row
 from quorum.server.app import create_app
-from quorum.server.engine import Models
 from quorum.server.settings import ServeSettings
+from quorum.server.worker import Models
 from scripts.write_reference import classes
 
 SNAPSHOT = Path(__file__).parents[1] / "golden" / "surface.txt"

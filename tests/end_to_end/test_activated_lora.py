@@ -15,11 +15,11 @@ from transformers import AutoModelForCausalLM
 
 from quorum.cli import main
 from quorum.evaluator.activated import training
-from quorum.loading.models import load_evaluator, load_generator
+from quorum.loading.by_name import load_evaluator, load_generator
 from quorum.models import SamplingParams
-from quorum.models.local import prefix_cache
 from quorum.models.model_folder import ADAPTERS, CARD, read_card
 from quorum.models.prompts import SolutionPrompt
+from quorum.models.pytorch import prefix_cache
 from quorum.samples import read_rows
 from tests.chat_server import serving
 from tests.forks import ROOT, Kill, quorum

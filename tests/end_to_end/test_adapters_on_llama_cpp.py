@@ -11,7 +11,7 @@ import pytest
 from lab.studies.local_verifier import adapters, record
 from quorum.cli import main
 from quorum.evaluator.local import verdict_logits
-from quorum.loading.models import load_evaluator
+from quorum.loading.by_name import load_evaluator
 from quorum.models.llama_cpp import convert
 from quorum.samples import Row
 from tests.graded_samples import write_samples

@@ -13,7 +13,7 @@ from quorum.api.solving import SolvedProblem, Solver
 from quorum.cli import main
 from quorum.evaluator.calibration import ChoiceCalibration, EvaluatorCalibration, ScoreMap, Threshold
 from quorum.evaluator.generative.reply_evaluator import LabelEvaluator
-from quorum.loading import models as load
+from quorum.loading import by_name as load
 from quorum.models.model_folder import ModelCard, write_card
 from quorum.models.prompts import LABELS
 from quorum.models.scripted import ScriptedEngine

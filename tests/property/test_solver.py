@@ -12,7 +12,7 @@ from quorum.models import Completion, Request, SamplingParams
 from quorum.reranking.candidates import tie_order
 from quorum.reranking.strategies import STRATEGIES, select
 from quorum.solving.result import Solution
-from quorum.solving.solver import ProblemSolver, SolveOptions
+from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Problem
 
 Case = tuple[list[str], dict[str, float | None], str, int]
@@ -51,7 +51,7 @@ def cases(draw: st.DrawFn) -> Case:
 
 def solved(models: Models, strategy: str, k: int) -> Solution:
     params = SamplingParams(temperature=1.0)
-    options = SolveOptions(num_samples=len(models.texts), params=params, strategy=strategy, k=k, top_n=k)
+    options = ProblemSolverConfig(num_samples=len(models.texts), params=params, strategy=strategy, k=k, top_n=k)
     solution = ProblemSolver(models, models, options=options).solve(PROBLEM)
     return replace(solution, timings=replace(solution.timings, generate_s=0, score_s=0, rerank_s=0))
 

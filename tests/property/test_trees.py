@@ -4,7 +4,7 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from quorum.models.local.token_trees import Cost, grow, partition
+from quorum.models.pytorch.token_trees import Cost, grow, partition
 
 SEQUENCES = st.lists(st.lists(st.integers(0, 2), min_size=1, max_size=8).map(tuple), min_size=1, max_size=8)
 COSTS = st.builds(Cost, st.sampled_from([0.0, 1.0, 10.0]), st.sampled_from([0.0, 0.1, 1.0]), st.integers(0, 40))

@@ -105,7 +105,7 @@ def with_own_keys(*models: Model) -> tuple[Model, ...]:
     to belong to. If there is none, it goes to the only server without a key of its own, and of several, to none.
 
     Args:
-        models: names as `quorum.loading.models` takes them. Engines and None are returned as they are.
+        models: names as `quorum.loading.by_name` takes them. Engines and None are returned as they are.
     """
     served = [one for model in models if isinstance(model, str) for one in members(model) if _URL.search(one)]
     owners = {host for one in served if _owns_default(one) for host in _hosts(one)}

@@ -151,7 +151,7 @@ class ModelServer:
             if not error.is_too_long or limit is None:
                 raise
             room = None if self._sampling.chat and not request.is_raw else error.room
-        # As with a local model, the text ends where the context does.
+        # As with an in-process model, the text ends where the context does.
         return await self._complete(request, params, seed=seed, limit=room, stream=stream)
 
     async def check_answers(self) -> None:

@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Any
 
 from quorum.generator.ssft.data import trained_prompt
+from quorum.loading.by_name import model_card
 from quorum.loading.generation import solution_prompt_of
-from quorum.loading.models import model_card
 from quorum.models.model_folder import read_card
 from quorum.models.options import PromptOptions
 from quorum.pipelines.model_stages import (

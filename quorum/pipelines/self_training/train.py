@@ -5,7 +5,7 @@ from pathlib import Path
 
 from quorum.errors import InputError
 from quorum.generator.ssft.data import check_source
-from quorum.loading.models import model_card
+from quorum.loading.by_name import model_card
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
 from quorum.models.options import PromptOptions

@@ -79,9 +79,9 @@ async def model(request: Request, name: str) -> Response:
 
 def _models(service: Service) -> list[dict[str, Any]]:
     entry = {"id": MODEL, "object": "model", "created": 0, "owned_by": "quorum"}
-    voting = {**entry, "quorum": {**service.engine.models, "n": service.default_n}}
-    generator = service.engine.models.get("generator")
-    return [voting, {**entry, "id": generator}] if service.engine.sampling.get("forwards") else [voting]
+    voting = {**entry, "quorum": {**service.worker.models, "n": service.default_n}}
+    generator = service.worker.models.get("generator")
+    return [voting, {**entry, "id": generator}] if service.worker.sampling.get("forwards") else [voting]
 
 
 async def _completion(request: Request, body: ChatRequest) -> ChatCompletion:

@@ -12,13 +12,13 @@ from quorum.reranking.display.numbers import counted
 from quorum.reranking.strategies import VOTE
 from quorum.server.clients.request_context import RequestContext
 from quorum.server.defaults import sample_size, solve_timeout_s
-from quorum.server.engine import Event
-from quorum.server.engine.process import next_event
 from quorum.server.errors import retry_later
 from quorum.server.routes.chat import tool_turns
 from quorum.server.routes.chat.request import ChatRequest
 from quorum.server.routes.solve import QuestionRun
 from quorum.server.service import Service
+from quorum.server.worker import Event
+from quorum.server.worker.process import next_event
 from quorum.solving.options import NONE
 
 MODEL = "quorum"
@@ -57,13 +57,13 @@ class ChatCompletion(Protocol):
 
 def chat_completion(service: Service, context: RequestContext, body: ChatRequest) -> ChatCompletion:
     """The completion that the request's `model` asks for."""
-    is_direct = body.model != MODEL and body.model == service.engine.models.get("generator")
+    is_direct = body.model != MODEL and body.model == service.worker.models.get("generator")
     notes = []
-    if body.tools and not service.engine.sampling.get("calls_tools"):
+    if body.tools and not service.worker.sampling.get("calls_tools"):
         if body.needs_tools:
             raise HTTPException(422, f"{NO_TOOLS}. Use a generator behind a URL, or leave them out.")
         body, notes = body.model_copy(update={"tools": []}), [f"{NO_TOOLS}, so it did not see them."]
-    if is_direct and service.engine.sampling.get("forwards"):
+    if is_direct and service.worker.sampling.get("forwards"):
         return ForwardedCompletion(service, context, body)
     return SampledCompletion(service, context, body, is_direct=is_direct, notes=notes)
 
@@ -83,8 +83,8 @@ class SampledCompletion:
         if reason := body.why_no_vote():
             raise HTTPException(422, reason)
         question = body.as_solve_request(
-            is_greedy=is_direct or service.engine.sampling["temperature"] == 0,
-            keeps_seed=service.engine.models.get("generator") == "embedded",  # so that examples keep their answers
+            is_greedy=is_direct or service.worker.sampling["temperature"] == 0,
+            keeps_seed=service.worker.models.get("generator") == "embedded",  # so that examples keep their answers
         )
         chat: dict[str, Any] = {
             "earlier": body.earlier,
@@ -102,7 +102,7 @@ class SampledCompletion:
             question = question.model_copy(update={"n": 1, "strategy": VOTE, "stop": NONE})
         self._run = QuestionRun(service, context, question, chat=chat)
         self._has_usage = body.stream_options is not None and body.stream_options.include_usage
-        self.model = str(service.engine.models.get("generator"))
+        self.model = str(service.worker.models.get("generator"))
         self._head = {"id": f"chatcmpl-{context.request_id}", "created": int(time.time()), "model": self.model}
 
     async def whole(self) -> dict[str, Any]:
@@ -212,7 +212,7 @@ class ForwardedCompletion:
 
     def __init__(self, service: Service, context: RequestContext, body: ChatRequest) -> None:
         self._service, self._context, self._body, self.model = service, context, body.forwarded(), body.model
-        settings, model = service.settings, service.engine.sampling
+        settings, model = service.settings, service.worker.sampling
         asked = max(body.max_tokens or 0, body.max_completion_tokens or 0)
         length = asked or sample_size(settings, model, n=None, max_tokens=None).max_tokens
         has_limits = "max_request_tokens" in settings.model_fields_set or settings.sampling.max_tokens is not None

@@ -11,7 +11,7 @@ from transformers import AutoModelForCausalLM, AutoTokenizer
 from quorum.cli import main
 from quorum.evaluator.local import VERDICT
 from quorum.evaluator.own_reply import ReplyTokens, untrained_reply
-from quorum.loading.models import load_evaluator
+from quorum.loading.by_name import load_evaluator
 from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS
 from quorum.problems.templates import PLACEHOLDER, PROMPTS

@@ -11,7 +11,7 @@ from quorum.api.serving import _port
 from quorum.cli import main
 from quorum.commands import serve
 from quorum.errors import InputError, explanation
-from quorum.loading.models import EMBEDDED_MODELS, model_folder
+from quorum.loading.by_name import EMBEDDED_MODELS, model_folder
 from quorum.server.settings import load_settings
 
 GIT = {"url": "https://example.com/quorum.git", "vcs_info": {"vcs": "git", "commit_id": "abc"}}

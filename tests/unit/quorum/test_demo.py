@@ -13,7 +13,7 @@ from quorum.answers import Grade, grade
 from quorum.cli import main
 from quorum.commands import demo
 from quorum.embedded import DEMO_SAMPLES
-from quorum.loading import models as load
+from quorum.loading import by_name as load
 from quorum.samples.rows import Row
 
 NUM_PROBLEMS, NUM_SAMPLES = 200, 16

@@ -12,12 +12,12 @@ import quorum
 from quorum.embedded.engines import EmbeddedEvaluator, EmbeddedGenerator, EmbeddedGenerators, LikelihoodEvaluator, draw
 from quorum.embedded.wordings import has_learned_wording
 from quorum.evaluator.scoring import LikelihoodModel, VerdictModel
-from quorum.loading.models import EMBEDDED_MODELS
+from quorum.loading.by_name import EMBEDDED_MODELS
 from quorum.models import Request, SamplingParams
 from quorum.models.loading import load_model
-from quorum.models.local.reader import Reader
 from quorum.models.model_folder import read_card
 from quorum.models.prompts import VerdictPrompt, solution_prompt
+from quorum.models.pytorch.reader import Reader
 from quorum.models.transformers_engine import TransformersEngine
 from quorum.problems.arith import arith_problems
 

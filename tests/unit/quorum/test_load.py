@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from quorum.errors import InputError, Unavailable
-from quorum.loading import models as load
-from quorum.loading.models import (
+from quorum.loading import by_name as load
+from quorum.loading.by_name import (
     check_option,
     load_evaluator,
     load_generator,
@@ -96,7 +96,7 @@ def test_an_evaluator_can_ask_a_generator(method: str, tmp_path: Path) -> None:
     folder = make_folder(tmp_path / "mine", ModelCard(kind="generator"))
     assert model_folder(f"{method}{folder}", "evaluator") == folder
     assert precision_of(f"{method}{folder}", None) is None
-    assert load.is_remote(f"{method}http://127.0.0.1:9#qwen")
+    assert load.uses_http(f"{method}http://127.0.0.1:9#qwen")
     with pytest.raises(InputError, match=f"{method} names no model. Write {method}MODEL"):
         load_evaluator(method)
     with pytest.raises(InputError, match="no such folder"):

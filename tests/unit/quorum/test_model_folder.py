@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from quorum.models.model_folder import ModelCard, content_digest, local_folder, write_card
+from quorum.models.model_folder import ModelCard, content_digest, existing_folder, write_card
 
 
 def make_model(folder: Path, **files: str) -> Path:
@@ -41,6 +41,6 @@ def test_a_folder_has_one_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     make_model(tmp_path / "mine")
     monkeypatch.chdir(tmp_path)
     for name in ("mine", "./mine/", f"../{tmp_path.name}/mine", str(tmp_path / "mine")):
-        assert local_folder(name) == Path("mine")
+        assert existing_folder(name) == Path("mine")
     monkeypatch.chdir("/")
-    assert local_folder(str(tmp_path / "mine")) == tmp_path.relative_to("/") / "mine"
+    assert existing_folder(str(tmp_path / "mine")) == tmp_path.relative_to("/") / "mine"

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 import torch
 
-from quorum.models.local.token_trees import NO_MERGING, Cost, cost_of
+from quorum.models.pytorch.token_trees import NO_MERGING, Cost, cost_of
 from quorum.training.logprobs import completion_logprobs
 from tests.tiny_models import ARCHITECTURES, tiny_model
 

@@ -3,7 +3,7 @@
 import pytest
 
 from quorum.embedded.engines import EmbeddedEvaluators
-from quorum.loading.models import load_evaluator
+from quorum.loading.by_name import load_evaluator
 from quorum.problems.arith import arith_problems
 from quorum.server.routes.candidates import _split
 

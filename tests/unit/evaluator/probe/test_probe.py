@@ -21,8 +21,8 @@ from quorum.evaluator.probe.train import (
 from quorum.evaluator.training.graded_samples import CandidateGroup, GradedCandidate
 from quorum.models import SamplingParams
 from quorum.models.loading import load_model
-from quorum.models.local.reader import Reader
 from quorum.models.prompts import DEFAULT_PROMPT
+from quorum.models.pytorch.reader import Reader
 from quorum.models.transformers_engine import TransformersEngine
 from tests.tiny_models import ARCHITECTURES, save_tiny_model, tiny_model, tiny_tokenizer
 

@@ -7,7 +7,7 @@ import pytest
 import torch
 
 from quorum.evaluator.reward_models.remote import find_reward_server
-from quorum.loading.models import load_evaluator
+from quorum.loading.by_name import load_evaluator
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard, write_card
 from tests.reward_server import RewardStandIn

@@ -6,7 +6,7 @@ import pytest
 
 from quorum.errors import InputError
 from quorum.evaluator.reward_models.remote import find_reward_server
-from quorum.loading.models import load_evaluator
+from quorum.loading.by_name import load_evaluator
 from tests.reward_server import LIMIT, RewardStandIn, activated, logits
 
 PROBLEM, RIGHT, WRONG = "What is 3 + 4?", "3 + 4 = 7", "3 + 4 = 8"

@@ -6,7 +6,7 @@ import pytest
 import torch
 from transformers import AutoConfig, AutoModelForSequenceClassification
 
-from quorum.evaluator.reward_models.local import RewardModel
+from quorum.evaluator.reward_models.pytorch import RewardModel
 from quorum.models.loading import LoadedModel, load_model
 from quorum.models.transformers_engine import TransformersEngine
 from tests.tiny_models import save_tiny_model, tiny_tokenizer

@@ -178,7 +178,7 @@ class TestRejectedOptions:
 
 class TestLimits:
     def test_texts_may_fill_the_context(self, server: TinyServer) -> None:
-        """As with a local model, which also has no room for all of `max_tokens`."""
+        """As with an in-process model, which also has no room for all of `max_tokens`."""
         found = sampled(OpenAIEngine(server.url, MODEL), replace(PARAMS, max_tokens=10 * CONTEXT))
         assert all(c.error is None for c in found)
 

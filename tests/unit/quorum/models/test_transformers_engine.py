@@ -12,12 +12,12 @@ from transformers import AutoConfig, AutoModelForImageTextToText
 
 from quorum.errors import QuorumError
 from quorum.generator.batch import SamplingPlan, sample_rows
-from quorum.loading.models import load_generator
+from quorum.loading.by_name import load_generator
 from quorum.models import Completion, Request, SamplingParams
 from quorum.models.loading import LoadedModel
-from quorum.models.local import decoding, kv_cache
-from quorum.models.local.decoding import PREFILL_PADDING
 from quorum.models.model_folder import ModelCard
+from quorum.models.pytorch import decoding, kv_cache
+from quorum.models.pytorch.decoding import PREFILL_PADDING
 from quorum.models.transformers_engine import TransformersEngine
 from quorum.problems import ProblemRow
 from tests.tiny_models import ARCHITECTURES, CONTEXT, arith_texts, tiny_model, tiny_tokenizer

@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from quorum.loading import workers
-from quorum.loading.models import engine_name, model_digest
+from quorum.loading.by_name import engine_name, model_digest
 from quorum.models import Request, SamplingParams
 from quorum.models.vllm_names import split_vllm, vllm_name
 from tests.tiny_models import save_tiny_model

@@ -10,7 +10,7 @@ from quorum.reranking.candidates import candidate_set
 from quorum.reranking.choose import choose_answer
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.solving.conversation import Conversation
-from quorum.solving.solver import ProblemSolver, SolveOptions
+from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Candidate, Problem
 
 JSON, TOOLS = Conversation(wants_json=True), Conversation()
@@ -39,7 +39,7 @@ class LongerIsBetter:
 
 
 def solved(replies, conversation, evaluator=None):
-    options = SolveOptions(num_samples=len(replies), params=SamplingParams(), conversation=conversation)
+    options = ProblemSolverConfig(num_samples=len(replies), params=SamplingParams(), conversation=conversation)
     *_, last = ProblemSolver(Says(replies), evaluator, options=options).events(Problem("p", "Go."))
     return last
 

@@ -17,7 +17,7 @@ from quorum.reranking.batch.files import RerankOptions, select_answers
 from quorum.reranking.grading.grade import grade_rows
 from quorum.reranking.grading.verdicts import graded_rows
 from quorum.samples import Row
-from quorum.solving.solver import ProblemSolver, SolveOptions
+from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Problem, Solutions
 
 ONE, OTHER, FAILS = "n0=30\nt1=n0+3\nanswer=t1", "a=11\nanswer=a*3", "n0=30\nt1=n0/0\nanswer=t1"
@@ -32,7 +32,7 @@ def engine(*texts: str) -> ScriptedEngine:
 def test_programs_vote_with_what_they_return(solutions: Solutions | None) -> None:
     """Without `solutions`, they are recognized, for example those of a model on a server."""
     prompt = DEFAULT_PROMPT if solutions is None else DEFAULT_PROMPT.for_programs()
-    options = SolveOptions(num_samples=12, params=PARAMS, prompt=prompt)
+    options = ProblemSolverConfig(num_samples=12, params=PARAMS, prompt=prompt)
     solved = ProblemSolver(engine(ONE, OTHER, FAILS, ONE), options=options).solve(Problem("p", "How many?"))
     assert solved.answer == "33"
     assert [cluster.answer for cluster in solved.clusters] == ["33"]

@@ -15,7 +15,7 @@ from quorum.reranking.strategies import select
 from quorum.reranking.strategy_selector import Calibration
 from quorum.solving.events import SampleDrawn, SamplesClustered, SampleScored, Solved
 from quorum.solving.result import Solution
-from quorum.solving.solver import ProblemSolver, SolveOptions
+from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Candidate, Problem
 
 PROBLEM = Problem(id="p", text="What is 2 + 3?")
@@ -76,8 +76,8 @@ def says(answer: int, words: str = "") -> str:
     return f"{words}#### {answer}"
 
 
-def options(num_samples: int, **changed: object) -> SolveOptions:
-    plain = SolveOptions(num_samples=num_samples, params=SamplingParams(temperature=0.8))
+def options(num_samples: int, **changed: object) -> ProblemSolverConfig:
+    plain = ProblemSolverConfig(num_samples=num_samples, params=SamplingParams(temperature=0.8))
     return replace(plain, **changed)  # type: ignore[arg-type]
 
 

@@ -8,7 +8,7 @@ import torch
 from torch import Tensor, nn
 
 from quorum.errors import InputError
-from quorum.models.local.token_trees import NO_MERGING
+from quorum.models.pytorch.token_trees import NO_MERGING
 from quorum.training import logprobs
 from quorum.training.examples import Examples, collate, collate_packed, to_examples
 from quorum.training.logprobs import check_packing, completion_loss, target_logprobs

@@ -5,7 +5,7 @@ from collections import Counter
 
 import torch
 
-from quorum.models.local.batches import split_padded
+from quorum.models.pytorch.batches import split_padded
 from quorum.training.examples import (
     StepPlan,
     collate,

@@ -19,7 +19,7 @@ from quorum.reranking.stopping.timeline import Games
 from quorum.seeds import sample_seed
 from quorum.solving.events import RaceStanding, SampleCancelled, SampleDrawn, SamplesStarted
 from quorum.solving.result import solution_text
-from quorum.solving.solver import ProblemSolver, SolveOptions
+from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Candidate, Problem
 from tests.processes import wait_until
 
@@ -61,7 +61,7 @@ class Scores:
 
 
 def solver(engine, stop, n, evaluator=None):
-    options = SolveOptions(num_samples=n, params=SamplingParams(max_tokens=10**6), stop=parse_rule(stop))
+    options = ProblemSolverConfig(num_samples=n, params=SamplingParams(max_tokens=10**6), stop=parse_rule(stop))
     return ProblemSolver(engine, evaluator, options=options)
 
 

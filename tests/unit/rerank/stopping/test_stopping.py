@@ -13,7 +13,7 @@ from quorum.reranking.stopping.replay import changed_bound, most_eager, replay, 
 from quorum.reranking.stopping.rules import beta_confidence, parse_rule
 from quorum.solving.events import SampleDrawn, Solved
 from quorum.solving.result import Solution
-from quorum.solving.solver import ProblemSolver, SolveOptions
+from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Candidate, Problem
 
 PROBLEM = Problem(id="p", text="What is 2 + 3?")
@@ -155,7 +155,7 @@ class Evaluator:
 
 
 def solved(source: Source, stop: str | None, judge: Evaluator | None = None, **more: object) -> Solution:
-    options = SolveOptions(
+    options = ProblemSolverConfig(
         num_samples=len(source.answers),
         params=SamplingParams(temperature=0.8),
         stop=None if stop is None else parse_rule(stop),

@@ -8,8 +8,8 @@ from torch import Tensor
 from transformers import TemperatureLogitsWarper, TopKLogitsWarper, TopPLogitsWarper
 
 from quorum.models import SamplingParams
-from quorum.models.local import token_sampling
-from quorum.models.local.token_sampling import kept_probs, mixed_seeds, uniforms
+from quorum.models.pytorch import token_sampling
+from quorum.models.pytorch.token_sampling import kept_probs, mixed_seeds, uniforms
 
 GAMMA = 0x9E3779B97F4A7C15
 

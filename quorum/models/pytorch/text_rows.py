@@ -11,9 +11,9 @@ import numpy as np
 from torch import Tensor
 
 from quorum.errors import QuorumError
-from quorum.models.local.token_sampling import GREEDY, Seeds, draw_tokens, uniforms
 from quorum.models.prompts import EncodedPrompt
 from quorum.models.protocols import FinishReason, SamplingParams
+from quorum.models.pytorch.token_sampling import GREEDY, Seeds, draw_tokens, uniforms
 
 # Rows whose next tokens are sampled at a time. On a CPU their probabilities then stay in the processor's cache; on a
 # GPU they take less than 1 GiB with a vocabulary of 150,000.

@@ -7,7 +7,7 @@ from typing import Any
 
 from quorum.models.protocols import ErrorReply, Forwarder
 from quorum.models.slots import Slots
-from quorum.server.engine.jobs import Event, JobModels
+from quorum.server.worker.jobs import Event, JobModels
 
 MAX_ERROR = 1000  # characters of the model server's message
 RETRY_AFTER_S = 2  # if the model server does not say

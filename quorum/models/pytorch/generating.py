@@ -13,9 +13,9 @@ import torch
 from torch import Tensor
 from transformers import GenerationConfig, LogitsProcessorList, StoppingCriteriaList
 
-from quorum.models.local.decoding import OUT_OF_MEMORY
-from quorum.models.local.kv_cache import right_aligned
-from quorum.models.local.text_rows import TextRow, TextRules
+from quorum.models.pytorch.decoding import OUT_OF_MEMORY
+from quorum.models.pytorch.kv_cache import right_aligned
+from quorum.models.pytorch.text_rows import TextRow, TextRules
 
 MAX_ROWS = 64
 _READS_PADDING = ("rwkv", "xlstm", "recurrent_gemma")  # their states ignore the attention mask

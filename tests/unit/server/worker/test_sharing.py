@@ -8,8 +8,8 @@ import pytest
 
 from quorum.errors import QuorumError
 from quorum.models import Completion, Request, SamplingParams
-from quorum.server.engine.batches import MAX_SAMPLES, Batcher, JobSampler
-from quorum.server.engine.jobs import Job, JobStopped
+from quorum.server.worker.batches import MAX_SAMPLES, Batcher, JobSampler
+from quorum.server.worker.jobs import Job, JobStopped
 from tests.processes import HANGS_S, wait_until
 
 PARAMS = SamplingParams(max_tokens=8)

@@ -1,4 +1,4 @@
-"""The server's side of an engine process: start it, replace it when it dies, send it jobs and receive their events."""
+"""The server's side of a worker process: start it, replace it when it dies, send it jobs and receive their events."""
 
 import asyncio
 import itertools
@@ -19,9 +19,10 @@ from starlette.exceptions import HTTPException
 from quorum.errors import InputError, QuorumError
 from quorum.models.protocols import MAX_TOKENS
 from quorum.models.speed import DEFAULT_N
-from quorum.server.engine import Event, Models, worker
 from quorum.server.errors import retry_later
 from quorum.server.metrics import ServerMetrics
+from quorum.server.worker import Event, Models
+from quorum.server.worker.main import main
 
 FIRST_PAUSE_S = 0.05  # before a dead process is replaced; doubles until one becomes ready
 LONGEST_PAUSE_S = 10.0
@@ -35,14 +36,14 @@ DEFAULT_SAMPLING: dict[str, Any] = {
 }
 LAST_EVENTS = ("done", "refused", "unavailable", "failed")
 MODEL_SERVER_FAILS = "The model server does not answer, or its replies are broken. The log has the details."
-PROCESS_NAME = "quorum engine"
-_LOG = logging.getLogger("quorum.engine")
+PROCESS_NAME = "quorum worker"
+_LOG = logging.getLogger("quorum.engine")  # logs and metrics keep their released word for a worker
 
 Events = asyncio.Queue[Event]  # of one job; the last is one of LAST_EVENTS, `lost` or `shutdown`
 
 
-class EngineProcess:
-    """Keeps one engine process running.
+class WorkerProcess:
+    """Keeps one worker process running.
 
     Args:
         load: loads the models in the new process; pickled by name.
@@ -71,7 +72,7 @@ class EngineProcess:
 
     def start(self) -> None:
         """Start the process in the background. Call this from the event loop."""
-        self._running = asyncio.get_running_loop().create_task(self._run(), name="engine")
+        self._running = asyncio.get_running_loop().create_task(self._run(), name="worker")
 
     def close(self) -> None:
         """Kill the process."""
@@ -126,13 +127,13 @@ class EngineProcess:
             await loop.run_in_executor(None, process.join)
             self._lose_jobs(process.exitcode)
             if not self.models and self.failure is None and (process.exitcode or 0) > 0:  # not by a signal
-                self.failure = QuorumError("the engine's process could not start; its error is above.")
+                self.failure = QuorumError("the worker process could not start; its error is above.")
             await asyncio.sleep(self._pause_s)
             self._pause_s = min(2 * self._pause_s, LONGEST_PAUSE_S)
 
     def _start_process(self) -> tuple[socket.socket, BaseProcess]:
         ours, theirs = socket.socketpair()
-        process = self._context.Process(target=worker.main, args=(theirs, self._load), name=PROCESS_NAME, daemon=True)
+        process = self._context.Process(target=main, args=(theirs, self._load), name=PROCESS_NAME, daemon=True)
         process.start()
         theirs.close()
         self._process = process
@@ -174,7 +175,7 @@ class EngineProcess:
 def _forkserver(preload: Sequence[str]) -> ForkServerContext:
     """Fork from a process that has imported the modules and does nothing else, so no held lock is copied."""
     context = multiprocessing.get_context("forkserver")
-    context.set_forkserver_preload(["quorum.server.engine.worker", *preload])
+    context.set_forkserver_preload(["quorum.server.worker.main", *preload])
     return context
 
 

@@ -1,4 +1,4 @@
-"""The models of an engine process, and a job as its task sees it."""
+"""The models of a worker process, and a job as its task sees it."""
 
 import math
 import re
@@ -34,7 +34,7 @@ class Models:
         calibrations: of the evaluator, if it has some.
         notices: notes about the models, added to every answer.
         shares_batches: sample for several requests in one call. False for a remote engine, which batches by itself.
-        evaluator_is_remote: several requests can be scored at the same time.
+        evaluator_uses_http: several requests can be scored at the same time.
         before_sampling: registers a function that the sampler calls before each step. An exception ends the batch.
         before_scoring: the same for the evaluator.
     """
@@ -46,7 +46,7 @@ class Models:
     calibrations: Mapping[str, Calibration] | None = None
     notices: tuple[str, ...] = ()
     shares_batches: bool = True
-    evaluator_is_remote: bool = False
+    evaluator_uses_http: bool = False
     before_sampling: Callable[[Check], None] | None = None
     before_scoring: Callable[[Check], None] | None = None
 

@@ -1,4 +1,4 @@
-"""Jobs of an engine process, run without a server."""
+"""Jobs of a worker process, run without a server."""
 
 import socket
 import threading
@@ -10,10 +10,10 @@ import pytest
 from quorum.evaluator.generative.methods import NUM_VERDICTS, written_verdicts
 from quorum.models.scripted import ScriptedEngine
 from quorum.reranking.strategy_selector import Calibration
-from quorum.server.engine import Models
-from quorum.server.engine.worker import Sender, Worker
 from quorum.server.routes.solve import SolveRequest
 from quorum.server.settings import ServeSettings
+from quorum.server.worker import Models
+from quorum.server.worker.main import Sender, Worker
 from tests.processes import HANGS_S
 
 SAMPLING = {"temperature": 0.6, "top_p": 0.95, "max_tokens": 16, "n": 4, "reasons": False}

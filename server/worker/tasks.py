@@ -12,9 +12,9 @@ from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.models import SamplingParams
 from quorum.models.capabilities import is_up
 from quorum.models.remote.errors import SERVER_FAILED
-from quorum.server.engine.conversations import reply_fields, with_chat
-from quorum.server.engine.jobs import Event, JobModels, TaskRefused, finite, refusing
-from quorum.server.engine.live_text import LiveText
+from quorum.server.worker.conversations import reply_fields, with_chat
+from quorum.server.worker.jobs import Event, JobModels, TaskRefused, finite, refusing
+from quorum.server.worker.live_text import LiveText
 from quorum.solving.events import Event as SolverEvent
 from quorum.solving.events import (
     RaceStanding,
@@ -28,7 +28,7 @@ from quorum.solving.events import (
 )
 from quorum.solving.options import SolverOptions
 from quorum.solving.result import cluster_dict
-from quorum.solving.solver import ProblemSolver, SolveOptions
+from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Candidate, Problem
 
 
@@ -39,7 +39,7 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     if asked.temperature == 0 and asked.n != 1:  # the request's temperature is checked, but not the default one
         raise TaskRefused("At temperature 0 all samples are the same. Set `n` to 1, or raise the temperature.")
     params = replace(models.params, **{f: fields[f] for f in SamplingParams.__dataclass_fields__ if f in fields})
-    options = SolveOptions.of(
+    options = ProblemSolverConfig.of(
         asked, params=params, prompt=models.prompt, calibrations=models.calibrations, notes=models.notices
     )
     if chat := fields.get("conversation"):

@@ -1,4 +1,4 @@
-"""The engine process: reads jobs from a socket, runs each in a thread and writes back their events.
+"""The worker process: reads jobs from a socket, runs each in a thread and writes back their events.
 
 Messages are lines of JSON. Nothing that arrives is ever unpickled. Threads are reused, because the library for exact
 numbers keeps memory for every thread that ever used it.
@@ -26,11 +26,11 @@ from quorum.models.protocols import Forwarder
 from quorum.models.speed import DEFAULT_N, default_samples
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.selector import HasSelector
-from quorum.server.engine import candidates, forwarding, tasks
-from quorum.server.engine.batches import Batcher, JobSampler
-from quorum.server.engine.explain import explain
-from quorum.server.engine.jobs import Job, JobModels, Models, TaskRefused
-from quorum.server.engine.shared_evaluator import JobEvaluator, SharedEvaluator
+from quorum.server.worker import candidates, forwarding, tasks
+from quorum.server.worker.batches import Batcher, JobSampler
+from quorum.server.worker.explain import explain
+from quorum.server.worker.jobs import Job, JobModels, Models, TaskRefused
+from quorum.server.worker.shared_evaluator import JobEvaluator, SharedEvaluator
 
 TASKS = {
     "solve": tasks.solve,
@@ -205,7 +205,7 @@ class Worker:
             return evaluator
         if sampler is not None and asked_sampler(evaluator) is self._models.sampler:
             return for_request(evaluator, sampler)
-        if self._models.evaluator_is_remote and hasattr(evaluator, "for_request"):  # a server batches by itself
+        if self._models.evaluator_uses_http and hasattr(evaluator, "for_request"):  # a server batches by itself
             return for_request(evaluator)
         return None if self._evaluator is None else JobEvaluator(self._evaluator, job)
 

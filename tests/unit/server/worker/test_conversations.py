@@ -5,11 +5,11 @@ import pytest
 from quorum.models import SamplingParams
 from quorum.models.prompts import SolutionPrompt
 from quorum.models.scripted import ScriptedEngine
-from quorum.server.engine.conversations import is_bare_math, with_chat
-from quorum.solving.solver import SolveOptions
+from quorum.server.worker.conversations import is_bare_math, with_chat
+from quorum.solving.solver import ProblemSolverConfig
 
 PARAMS = SamplingParams(top_k=20, stop_strings=("ours",), extra_body={"a": 1, "b": 1})
-OPTIONS = SolveOptions(num_samples=2, params=PARAMS, prompt=SolutionPrompt(system="Ours."))
+OPTIONS = ProblemSolverConfig(num_samples=2, params=PARAMS, prompt=SolutionPrompt(system="Ours."))
 
 
 def joined(name="remote", **chat):

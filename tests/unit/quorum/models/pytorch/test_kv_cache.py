@@ -4,7 +4,7 @@ import pytest
 import torch
 from torch import Tensor
 
-from quorum.models.local.kv_cache import RowCache, num_cached_layers
+from quorum.models.pytorch.kv_cache import RowCache, num_cached_layers
 from tests.tiny_models import tiny_model
 
 

@@ -13,10 +13,10 @@ from quorum.models import Completion, Sampler, SamplingParams
 from quorum.models.prompts import TEMPLATE_OPTIONS
 from quorum.models.replies import provider_fields
 from quorum.problems.templates import PLACEHOLDER, PROMPTS, PYTHON_HINT
-from quorum.server.engine.batches import JobSampler
-from quorum.server.engine.jobs import TaskRefused
+from quorum.server.worker.batches import JobSampler
+from quorum.server.worker.jobs import TaskRefused
 from quorum.solving.conversation import Conversation
-from quorum.solving.solver import SolveOptions
+from quorum.solving.solver import ProblemSolverConfig
 
 _OWN_PARAMS = ("top_k", "min_p", "presence_penalty")
 _JSON_FORMATS = ("json_object", "json_schema")
@@ -36,15 +36,17 @@ _NAMES_FORMAT = re.compile(
 _EMBEDDED_IGNORES = "The embedded generator ignores `stop`, `min_p` and `presence_penalty`."
 
 
-def with_chat(options: SolveOptions, chat: Mapping[str, Any], *, question: str, generator: Sampler) -> SolveOptions:
+def with_chat(
+    options: ProblemSolverConfig, chat: Mapping[str, Any], *, question: str, generator: Sampler
+) -> ProblemSolverConfig:
     """The options for a question in a conversation.
 
     Raises:
         TaskRefused: these models cannot do what the request asks.
     """
     asked, messages = chat["options"], chat.get("messages", [])
-    is_local = isinstance(generator, JobSampler)
-    if is_local and (messages or asked.keys() - {"stop", TEMPLATE_OPTIONS, *_OWN_PARAMS}):
+    is_in_process = isinstance(generator, JobSampler)
+    if is_in_process and (messages or asked.keys() - {"stop", TEMPLATE_OPTIONS, *_OWN_PARAMS}):
         raise TaskRefused(
             "The request needs a generator behind a URL. This one takes no `response_format`, tool results or "
             f"prefill, and beyond the options of a vote only `stop`, `top_k`, `min_p`, `presence_penalty` and "

@@ -9,9 +9,9 @@ from torch.nn import functional
 
 from quorum.evaluator.scoring import LikelihoodModel, VerdictModel
 from quorum.evaluator.verdict import tokens_of
-from quorum.models.local.reader import Reader
-from quorum.models.local.token_trees import NO_MERGING, Cost
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS
+from quorum.models.pytorch.reader import Reader
+from quorum.models.pytorch.token_trees import NO_MERGING, Cost
 from tests.graded_samples import make_groups
 from tests.tiny_models import ARCHITECTURES, tiny_model, tiny_tokenizer
 

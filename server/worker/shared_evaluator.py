@@ -7,9 +7,9 @@ from contextvars import copy_context
 from typing import Any
 
 from quorum.models import Evaluator
-from quorum.models.adapter import EvaluatorAdapter, Result
 from quorum.models.capabilities import ATTRIBUTES, for_request
-from quorum.server.engine.jobs import Job
+from quorum.models.evaluator_wrapper import EvaluatorWrapper, Result
+from quorum.server.worker.jobs import Job
 
 
 class SharedEvaluator:
@@ -47,7 +47,7 @@ class SharedEvaluator:
             self._current = None
 
 
-class JobEvaluator(EvaluatorAdapter):
+class JobEvaluator(EvaluatorWrapper):
     """The shared evaluator as one job's evaluator, which counts only that job's tokens."""
 
     def __init__(self, shared: SharedEvaluator, job: Job) -> None:

@@ -16,8 +16,8 @@ from quorum.evaluator.reward_models.formats import PLAIN, QWEN_PRM, QWEN_RM, SKY
 from quorum.evaluator.reward_models.heads import load_reward_model
 from quorum.evaluator.reward_models.scale import RAW_REWARDS, STEP_MARKER, RewardScale, reduced, steps_of
 from quorum.models.loading import LoadedModel, evaluator_precision, threads_for
-from quorum.models.local.batches import split_padded
-from quorum.models.local.reader import TOKENS_PER_BATCH_CPU, TOKENS_PER_BATCH_GPU
+from quorum.models.pytorch.batches import split_padded
+from quorum.models.pytorch.reader import TOKENS_PER_BATCH_CPU, TOKENS_PER_BATCH_GPU
 from quorum.samples.fields.chat import bare_solution
 from quorum.samples.rows import StepScore
 

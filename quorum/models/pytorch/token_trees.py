@@ -19,10 +19,10 @@ import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from quorum.models.local.batches import logits_at, round_up
-from quorum.models.local.kv_cache import layer_configs
-from quorum.models.local.upcasting import Upcasting
 from quorum.models.prompts import TokenIds, shared_length
+from quorum.models.pytorch.batches import logits_at, round_up
+from quorum.models.pytorch.kv_cache import layer_configs
+from quorum.models.pytorch.upcasting import Upcasting
 
 IntArray = npt.NDArray[np.int64]
 

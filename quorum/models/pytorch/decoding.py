@@ -17,10 +17,10 @@ from collections.abc import Callable, Iterable, Sequence
 import torch
 from torch import Tensor
 
-from quorum.models.local.kv_cache import ForwardPass, RowCache, mean_values, right_aligned
-from quorum.models.local.prefix_cache import PrefixCache
-from quorum.models.local.text_rows import Draw, TextRow, TextRules
 from quorum.models.prompts import TokenIds, shared_length
+from quorum.models.pytorch.kv_cache import ForwardPass, RowCache, mean_values, right_aligned
+from quorum.models.pytorch.prefix_cache import PrefixCache
+from quorum.models.pytorch.text_rows import Draw, TextRow, TextRules
 
 PREFILL_TOKENS = 8192  # tokens per forward pass over prompts, including padding
 PREFILL_PADDING = 256  # padding tokens per pass; processing more costs about as much as another pass

@@ -27,9 +27,9 @@ from quorum.models.model_folder import (
     check_hub_model,
     check_kind,
     content_digest,
+    existing_folder,
     is_activated_lora,
     is_reranker_file,
-    local_folder,
     read_card,
 )
 from quorum.models.names import AND, ASKING, members, split_connections
@@ -69,7 +69,7 @@ def load_generator(
         samplers = (
             load_generator(one, device=device, precision=precision_for(one, precision), chat=chat) for one in names
         )
-        return MixedSampler(tuple(samplers), run_together=is_remote(name))
+        return MixedSampler(tuple(samplers), run_together=uses_http(name))
     if _is_served(name):
         return _remote(name, chat=chat)
     path = _path(name, "generator")
@@ -190,7 +190,7 @@ def _loaded(
 ) -> Evaluator:
     """The evaluator that runs a reward model or a language model in this process."""
     from quorum.evaluator.reward_models.heads import is_reward_model
-    from quorum.evaluator.reward_models.local import RewardModel
+    from quorum.evaluator.reward_models.pytorch import RewardModel
     from quorum.evaluator.scoring import Scorer
     from quorum.models.loading import evaluator_precision
 
@@ -241,7 +241,7 @@ def _asking(name: str, *, device: str | None, precision: Precision | None, gener
     from quorum.evaluator.generative.methods import METHODS
 
     model = asked_model(name)
-    if generator is None or is_remote(model) or engine_name(model, "generator") != generator.name:
+    if generator is None or uses_http(model) or engine_name(model, "generator") != generator.name:
         generator = load_generator(model, device=device, precision=precision)
     return next(make(generator) for start, make in METHODS.items() if name.startswith(start))
 
@@ -290,7 +290,7 @@ def asked_model(name: str) -> str:
     return model
 
 
-def is_remote(name: str) -> bool:
+def uses_http(name: str) -> bool:
     """Whether a model runs on a server. `local` starts its own."""
     return all(map(_is_served, members(asked_model(name))))
 
@@ -394,7 +394,7 @@ def model_folder(name: str, kind: Kind) -> Path | None:
         return None
     if name == EMBEDDED and not has_embedded(kind):
         raise InputError(f"this installation has no embedded {kind}. Name a model with --{kind}.")
-    folder = local_folder(str(EMBEDDED_MODELS / kind) if name == EMBEDDED else split_vllm(name)[0], kind)
+    folder = existing_folder(str(EMBEDDED_MODELS / kind) if name == EMBEDDED else split_vllm(name)[0], kind)
     if folder is not None:
         check_kind(folder, kind)
     elif difflib.get_close_matches(name, [EMBEDDED], cutoff=0.8):

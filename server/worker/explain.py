@@ -17,7 +17,7 @@ from quorum.reranking.clusters import Cluster, build_clusters
 from quorum.reranking.display.names import meaning, stem
 from quorum.reranking.report.page.formulas import Formulas, Marked, marked_segments
 from quorum.reranking.strategies import STRATEGIES, choose
-from quorum.server.engine.jobs import Event, JobModels
+from quorum.server.worker.jobs import Event, JobModels
 from quorum.types import Candidate
 
 MAX_FORMS = 12  # spellings of one answer that are listed
@@ -92,7 +92,7 @@ def _strategies(
     if not candidates:
         return []
     first_sample = min(candidate.sample for candidate in candidates)
-    order = tie_order(fields["seed"], fields["question"])  # as in `quorum.server.engine.tasks.solve`
+    order = tie_order(fields["seed"], fields["question"])  # as in `quorum.server.worker.tasks.solve`
     rows = []
     for name, strategy in STRATEGIES.items():
         winners = choose(name, clusters, first_sample=first_sample, order=order, k=fields["k"], top_n=fields["top_n"])

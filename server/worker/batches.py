@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 from quorum.models import Completion, Request, Sampler, SamplingParams
 from quorum.models.slots import has_slots
-from quorum.server.engine.jobs import Job, JobStopped
+from quorum.server.worker.jobs import Job, JobStopped
 
 MAX_SAMPLES = 1024  # per shared batch; a larger request gets its own batch
 

@@ -14,10 +14,10 @@ from torch import Tensor, nn
 from torch.nn import functional
 from transformers import DynamicCache
 
-from quorum.models.local.batches import logits_at, split_padded
-from quorum.models.local.kv_cache import cache_argument, mean_values
-from quorum.models.local.token_trees import Cost, Reads, Tree, cost_of, grow, nodes_at, summed_logprobs, to_rows
 from quorum.models.prompts import TokenIds, shared_length
+from quorum.models.pytorch.batches import logits_at, split_padded
+from quorum.models.pytorch.kv_cache import cache_argument, mean_values
+from quorum.models.pytorch.token_trees import Cost, Reads, Tree, cost_of, grow, nodes_at, summed_logprobs, to_rows
 
 TOKENS_PER_BATCH_CPU = 1024  # fits the CPU's cache
 TOKENS_PER_BATCH_GPU = 16_384

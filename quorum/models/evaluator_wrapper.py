@@ -11,7 +11,7 @@ Result = TypeVar("Result")
 Scores = Iterator[tuple[int, list[float | None]]]
 
 
-class EvaluatorAdapter(ABC):
+class EvaluatorWrapper(ABC):
     """Has every method of `quorum.models.capabilities`, and passes it through `run`."""
 
     @abstractmethod

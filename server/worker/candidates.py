@@ -8,7 +8,7 @@ from quorum.models.capabilities import score_solutions, scores_alone
 from quorum.reranking.candidates import CandidateSet, read_candidates
 from quorum.reranking.choose import choose_given
 from quorum.reranking.options import SelectorOptions, cannot_score_alone
-from quorum.server.engine.jobs import Event, JobModels, TaskRefused, finite, refusing
+from quorum.server.worker.jobs import Event, JobModels, TaskRefused, finite, refusing
 from quorum.solving.options import SolverOptions, selector_options
 from quorum.solving.result import cluster_dict
 

@@ -4,7 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from quorum.answers import cluster
-from quorum.server.engine.tasks import cluster_number
+from quorum.server.worker.tasks import cluster_number
 
 ANSWERS = ("1/2", "0.5", r"\frac{1}{2}", "2", "2.0", "x+1", "1+x", r"\sqrt{8}", r"2\sqrt{2}", "Tom", "tom", "", None)
 

@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 from quorum.answers import extract_answer
 from quorum.reranking.report.page.formulas import Formulas
 from quorum.reranking.strategies import STRATEGIES
-from quorum.server.engine.explain import MAX_FORMS, answer_span, explain, highlight_answer, why_equal
-from quorum.server.engine.jobs import Job, JobModels
 from quorum.server.routes.page import ExplainRequest
+from quorum.server.worker.explain import MAX_FORMS, answer_span, explain, highlight_answer, why_equal
+from quorum.server.worker.jobs import Job, JobModels
 
 
 def explained(**ask: Any) -> dict[str, Any]:
