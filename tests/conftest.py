@@ -6,6 +6,7 @@ from multiprocessing import forkserver
 
 import pytest
 from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from quorum import terminal
 from quorum.models import speed
@@ -22,11 +23,23 @@ for variable, folder in FOLDERS.items():
 os.environ["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # keeps Ray on the loopback address; read when it is imported
 os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
 
-settings.register_profile("any machine", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.load_profile("any machine")
+settings.register_profile(
+    "seeded", derandomize=True, database=None, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
+settings.register_profile("explore", settings.get_profile("seeded"), derandomize=False, print_blob=True)
+settings.load_profile("seeded")
 
 terminal.SLOW_S = terminal.LINE_EVERY_S = 1e6  # before there are messages about progress
 speed.ENOUGH_S = 1e6  # before a solution gets fewer samples
+
+
+@pytest.fixture(scope="session", autouse=True)
+def same_examples_in_every_process():
+    """Hypothesis also draws literals from whatever modules are imported, which depends on the tests that ran before."""
+    with pytest.MonkeyPatch.context() as patch:
+        if settings().derandomize:
+            patch.setattr(providers, "_get_local_constants", lambda: providers._local_constants)
+        yield
 
 
 @pytest.hookimpl(optionalhook=True)

@@ -54,7 +54,7 @@ def build(answers: Sequence[str], scores: Sequence[float | None]) -> GradedProbl
     return GradedProblem(Problem("p", "?", "a"), candidates, labels, numbers.get("a"), 0)
 
 
-@settings(derandomize=True, max_examples=150)
+@settings(max_examples=150)
 @given(st.lists(st.integers(0, 5), min_size=1, max_size=6), st.integers(0, 3), st.data())
 def test_maj1_equals_counting_all_subsets(sizes: list[int], num_unextracted: int, data: st.DataObject) -> None:
     while sum(sizes) + num_unextracted > 11:
@@ -68,7 +68,7 @@ def test_maj1_equals_counting_all_subsets(sizes: list[int], num_unextracted: int
         assert curve[k - 1] == pytest.approx(counted, rel=0, abs=1e-12)
 
 
-@settings(derandomize=True, max_examples=150)
+@settings(max_examples=150)
 @given(st.lists(st.tuples(st.one_of(st.none(), tenths, st.floats(0, 1)), st.booleans()), min_size=1, max_size=9))
 def test_rr_all_equals_counting_all_subsets(candidates: list[tuple[float | None, bool]]) -> None:
     scores, correct = zip(*candidates, strict=True)
@@ -78,7 +78,7 @@ def test_rr_all_equals_counting_all_subsets(candidates: list[tuple[float | None,
         assert value == pytest.approx(counted, rel=0, abs=1e-12)
 
 
-@settings(derandomize=True, max_examples=40)
+@settings(max_examples=40)
 @given(graded(max_size=12, scores=st.one_of(st.none(), tenths)))
 def test_maj1_of_all_clusters_adds_up_to_the_chance_of_an_answer(problem: GradedProblem) -> None:
     """Summed over which cluster is correct, maj1 is the probability that the subset has any answer."""
@@ -90,7 +90,7 @@ def test_maj1_of_all_clusters_adds_up_to_the_chance_of_an_answer(problem: Graded
         assert np.asarray(total)[k - 1] == pytest.approx(1 - none, abs=1e-12)
 
 
-@settings(derandomize=True, max_examples=12)
+@settings(max_examples=12)
 @given(graded(max_size=6, scores=st.one_of(st.none(), st.sampled_from([0.0, 0.3, 0.5, 0.8]))), st.data())
 def test_random_subsets_agree_with_counting_all_orders(problem: GradedProblem, data: st.DataObject) -> None:
     """Ties included: each order of each subset counts once, with the position as sample index."""
@@ -109,7 +109,7 @@ def test_random_subsets_agree_with_counting_all_orders(problem: GradedProblem, d
             assert means.values[0, m] == pytest.approx(counted, abs=6 * 0.005)
 
 
-@settings(derandomize=True, max_examples=12)
+@settings(max_examples=12)
 @given(graded(max_size=8, scores=st.one_of(st.none(), tenths)), st.data())
 def test_estimates_agree_with_counting_all_subsets(problem: GradedProblem, data: st.DataObject) -> None:
     """For formulas and random subsets, without tied scores."""
@@ -125,7 +125,7 @@ def test_estimates_agree_with_counting_all_subsets(problem: GradedProblem, data:
             assert found.values[0] == pytest.approx(counted, rel=0, abs=allowed)
 
 
-@settings(derandomize=True, max_examples=100)
+@settings(max_examples=100)
 @given(graded(max_size=14, scores=st.one_of(st.none(), st.floats(0, 1))), st.integers(1, 6))
 def test_the_full_set_gives_the_selection_of_the_strategy(problem: GradedProblem, k: int) -> None:
     metrics = [metric._replace(k=k) if metric.k else metric for metric in DRAWN if metric.name in STRATEGIES]

@@ -36,14 +36,13 @@ def chosen(drawn, seed=0, **options):
     return choose_answer(make_selector(SelectorOptions(**options), has_scores=True), samples)
 
 
-@settings(derandomize=True, max_examples=1500, deadline=None)
+@settings(max_examples=1500)
 @given(st.sampled_from(sorted(STRATEGIES)), checked(), st.integers(1, 5), st.integers(0, 3))
 def test_exact_chooses_the_same_answer_as_all(strategy, drawn, k, seed):
     every, exact = (chosen(drawn, seed, strategy=strategy, k=k, top_n=k, scoring=rule) for rule in ("all", "exact"))
     assert (exact.winner and exact.winner.answer) == (every.winner and every.winner.answer)
 
 
-@settings(derandomize=True, deadline=None)
 @given(st.sampled_from(sorted(SCORING_RULES)), checked(), st.integers(1, 4))
 def test_no_call_is_repeated_and_no_solution_of_a_cluster_is_left_behind(rule, drawn, num_checks):
     clusters, made = build_clusters(*drawn), []

@@ -56,7 +56,6 @@ def solved(models: Models, strategy: str, k: int) -> Solution:
     return replace(solution, timings=replace(solution.timings, generate_s=0, score_s=0, rerank_s=0))
 
 
-@settings(derandomize=True)
 @given(cases(), st.randoms(use_true_random=False))
 def test_the_order_of_arrival_changes_nothing(case: Case, random: Random) -> None:
     texts, scores, strategy, k = case
@@ -66,7 +65,6 @@ def test_the_order_of_arrival_changes_nothing(case: Case, random: Random) -> Non
     assert solved(Models(texts, order, scores), strategy, k) == in_order
 
 
-@settings(derandomize=True)
 @given(cases())
 def test_a_sample_without_an_answer_never_wins(case: Case) -> None:
     texts, scores, strategy, k = case
@@ -76,7 +74,7 @@ def test_a_sample_without_an_answer_never_wins(case: Case) -> None:
     assert solution.confidence is None or 0 <= solution.confidence <= 1
 
 
-@settings(derandomize=True, max_examples=300)
+@settings(max_examples=300)
 @given(cases())
 def test_scoring_less_selects_the_same_answer(case: Case) -> None:
     """The solver scores only what the strategy may choose, and chooses what `quorum rerank` would."""

@@ -3,7 +3,7 @@
 from random import Random
 from typing import NamedTuple
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from quorum.reranking.clusters import build_clusters, by_index
@@ -33,7 +33,6 @@ def chosen_answer(selection: Candidate | None) -> str | None:
     return None if selection is None else selection.answer
 
 
-@settings(derandomize=True)
 @given(names, votes(), parameters, st.randoms(use_true_random=False))
 def test_row_order_changes_nothing(name: str, given: Votes, k: int, random: Random) -> None:
     order = list(range(len(given.candidates)))
@@ -42,7 +41,6 @@ def test_row_order_changes_nothing(name: str, given: Votes, k: int, random: Rand
     assert select(name, *given, k=k, top_n=k) == select(name, *shuffled, k=k, top_n=k)
 
 
-@settings(derandomize=True)
 @given(scored_names, votes(), parameters, st.permutations(range(14)))
 def test_without_ties_the_sample_indices_do_not_matter(name: str, given: Votes, k: int, indices: list[int]) -> None:
     # No two sums of different powers of two are equal, so clusters tie in nothing.
@@ -53,14 +51,12 @@ def test_without_ties_the_sample_indices_do_not_matter(name: str, given: Votes, 
     assert chosen_answer(before) == chosen_answer(after)
 
 
-@settings(derandomize=True)
 @given(names, votes(min_size=1), parameters)
 def test_none_never_wins(name: str, given: Votes, k: int) -> None:
     selection = select(name, *given, k=k, top_n=k)
     assert selection is None or selection.answer is not None
 
 
-@settings(derandomize=True)
 @given(names.filter(lambda name: name != "first"), votes(), st.integers(1, 20), parameters)
 def test_more_samples_without_an_answer_change_nothing(name: str, given: Votes, num_more: int, k: int) -> None:
     start = len(given.candidates)
@@ -69,7 +65,6 @@ def test_more_samples_without_an_answer_change_nothing(name: str, given: Votes, 
     assert select(name, *given, k=k, top_n=k) == select(name, *with_more, k=k, top_n=k)
 
 
-@settings(derandomize=True)
 @given(names, votes(), parameters)
 def test_duplicating_everything_keeps_the_winner(name: str, given: Votes, k: int) -> None:
     twice = [Candidate(2 * c.sample + copy, c.answer, c.score) for c in given.candidates for copy in (0, 1)]
@@ -79,7 +74,6 @@ def test_duplicating_everything_keeps_the_winner(name: str, given: Votes, k: int
     assert chosen_answer(before) == chosen_answer(after)
 
 
-@settings(derandomize=True)
 @given(scored_names, votes(min_size=1), parameters, st.floats(0, 1))
 def test_raising_the_winners_score_keeps_it(name: str, given: Votes, k: int, raised: float) -> None:
     before = select(name, *given, k=k, top_n=k)
@@ -94,7 +88,6 @@ def test_raising_the_winners_score_keeps_it(name: str, given: Votes, k: int, rai
     assert after.sample == winner.sample
 
 
-@settings(derandomize=True)
 @given(votes(), st.integers(14, 30))
 def test_large_parameters_equal_the_strategy_without_a_parameter(given: Votes, k: int) -> None:
     assert select("rr.majk", *given, k=k) == select("rr.all", *given)
@@ -103,7 +96,6 @@ def test_large_parameters_equal_the_strategy_without_a_parameter(given: Votes, k
     assert best == top
 
 
-@settings(derandomize=True)
 @given(votes())
 def test_k_1_is_the_majority_vote_without_ties(given: Votes) -> None:
     majority = select("maj1", *given)

@@ -84,7 +84,7 @@ def test_types_are_values() -> None:
     assert unpack(pack([int, set], str), str) == [int, set]
 
 
-@settings(derandomize=True, max_examples=30)
+@settings(max_examples=30)
 @given(VALUES)
 def test_values_survive_the_exchange(value: object) -> None:
     packed = pack(value, str)
