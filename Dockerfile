@@ -3,7 +3,7 @@
 # and for training or vLLM with --build-arg EXTRAS=all, or EXTRAS=all,vllm; vLLM needs CUDA 13. Run other commands with
 #   docker run --gpus all --ipc host --no-healthcheck --entrypoint quorum IMAGE train ...
 # --run-code needs namespaces: docker run --security-opt seccomp=unconfined --security-opt apparmor=unconfined
-ARG EXTRAS=api,models,postgres,serve
+ARG EXTRAS=api,local,models,postgres,serve
 
 FROM python:3.11-slim AS build
 ARG TORCH_INDEX=https://download.pytorch.org/whl/cpu

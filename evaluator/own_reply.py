@@ -1,6 +1,5 @@
 """The verdict prompt of untrained chat models and of activated LoRA: a solution as the model's own reply."""
 
-import re
 from collections.abc import Sequence
 from datetime import date
 from typing import Any
@@ -12,9 +11,8 @@ from quorum.evaluator.verdict import VerdictQuestion, VerdictTokens, audit_label
 from quorum.models.model_folder import ModelCard
 from quorum.models.prompts import TEMPLATE_OPTIONS, PromptEncoder, SolutionPrompt, TokenIds, uses_chat
 from quorum.models.protocols import SamplingParams
+from quorum.models.template_date import DAY, with_date
 
-DAY = date(2026, 1, 1)  # with today's date in a chat template, scores and cached states would change at midnight
-_NOW = re.compile(r"""strftime_now\(\s*("[^"]*"|'[^']*')\s*\)""")
 INVOCATION = VERDICT.lstrip()  # the line breaks before it may share a token with the end of the solution
 
 
@@ -40,8 +38,7 @@ class ReplyTokens(VerdictTokens):
         self._encoder = PromptEncoder(tokenizer, chat=uses_chat(tokenizer, card))
         options: dict[str, Any] = {"enable_thinking": False}
         if today is not None and self._encoder.chat:  # transformers passes no functions to a template
-            template = tokenizer.get_chat_template()
-            options["chat_template"] = _NOW.sub(lambda call: today.strftime(call[1]), template)
+            options["chat_template"] = with_date(tokenizer.get_chat_template(), today)
         self._params = SamplingParams(extra_body={TEMPLATE_OPTIONS: options})
 
     def head(self, problem: str) -> TokenIds:

@@ -6,12 +6,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
 
 from quorum.errors import InputError, Unavailable
 from quorum.evaluator.generative.reply_evaluator import share, writes_replies
-from quorum.models.capabilities import num_checks, score_problems
-from quorum.models.protocols import CheckingEvaluator, Evaluator
+from quorum.models.capabilities import check_problems, num_checks, score_problems
+from quorum.models.protocols import Evaluator
+from quorum.models.score_checks import has_failed
 from quorum.runs.batches import Backend, chunk_of, here, make_rows
 from quorum.runs.shards import Journal
 from quorum.samples import Row
@@ -35,7 +36,7 @@ class ScoreTally:
         rows: all rows.
         failed: rows whose sampling failed. They get no score.
         too_long: rows that exceed the evaluator's context or that its server refused. They get no score.
-        nan: rows for which the evaluator returned no number.
+        nan: rows on which the evaluator failed. The next run scores their problems again.
         caveats: why confidences in the rows are not calibrated.
         column: the field that holds the score.
     """
@@ -50,7 +51,7 @@ class ScoreTally:
     def add(self, row: Row) -> None:
         self.rows += 1
         score = getattr(row, self.column, None)
-        self.nan += score is not None and math.isnan(score)
+        self.nan += has_failed(score)
         if caveat := (row.model_extra or {}).get("confidence_caveat"):
             self.caveats[caveat] = None
         if score is None:
@@ -137,6 +138,7 @@ def score_file(
         partial(_scored_block, evaluator, scorer=scorer, column=column, on_rows=on_rows),
         keeps_rows=True,
         keys=lambda block: [row.key for row in block],
+        needs_retry=partial(_has_failures, column=column),
         per_batch=1,
         settings={"evaluator": evaluator.name, "rows": rows.digest, **settings}
         | ({} if column == SCORE else {"column": column}),
@@ -148,6 +150,10 @@ def score_file(
         on_batch=on_batch,
     )
     return tally if is_new else None
+
+
+def _has_failures(rows: Sequence[Row], *, column: str) -> bool:
+    return any(has_failed(getattr(row, column, None)) for row in rows)
 
 
 def rows_in_chunk(evaluator: Evaluator, rows: StoredRows, chunk: tuple[int, int] | None) -> int:
@@ -204,7 +210,9 @@ def scored_rows(
         journal: gets the rows of each problem as soon as they are scored, and has those of an interrupted run.
     """
     problems = _problems(rows)
-    kept = {} if journal is None else {row.key: row for row in journal.rows()}
+    kept = (
+        {} if journal is None else {row.key: row for row in journal.rows() if not _has_failures([row], column=column)}
+    )
     scored = {
         number: [kept[row.key] for row in problem.rows]
         for number, problem in enumerate(problems)
@@ -217,7 +225,7 @@ def scored_rows(
             has_answered = True
             number = missing[place]
             scored[number] = _with_scores(problems[number], scores, evaluator.name, column)
-            if journal is not None:
+            if journal is not None and not _has_failures(scored[number], column=column):
                 journal.add(*scored[number])
             if on_rows is not None:
                 on_rows(len(scored[number]))
@@ -257,14 +265,16 @@ def _scores(
     if (size := num_checks(evaluator)) == 1:
         return ((number, [{SCORE: score} for score in scores]) for number, scores in score_problems(evaluator, solved))
     checks = [(problem, list(itertools.product(texts, range(size)))) for problem, texts in solved]
-    results = cast(CheckingEvaluator, evaluator).check_problems(checks)
+    results = check_problems(evaluator, checks)
     return ((number, _with_verdicts(verdicts, size)) for number, verdicts in results)
 
 
 def _with_verdicts(verdicts: Sequence[float | None], size: int) -> list[Fields]:
     """The score of each solution with the single verdicts behind it, from which scoring rules can be replayed."""
+    if share(verdicts) is None:  # a judge without any verdict on a problem has failed
+        verdicts = [math.nan] * len(verdicts)
     of_solutions = (list(verdicts[start : start + size]) for start in range(0, len(verdicts), size))
-    return [{SCORE: share(own), "verdicts": own} for own in of_solutions]
+    return [{SCORE: share(own), "verdicts": [None if has_failed(v) else v for v in own]} for own in of_solutions]
 
 
 def largest_drift(scores: Sequence[float | None], reference: Sequence[float | None]) -> float:

@@ -139,7 +139,7 @@ class Scorer:
         """Load an evaluator from a folder, or any causal language model from the Hugging Face hub.
 
         Args:
-            device: a torch device; by default a GPU if there is one.
+            device: a torch device; by default a CUDA GPU if there is one.
             precision: fp32 or bf16, for the weights and the computation.
             calibrated: return calibrated probabilities if the model's card contains a calibration.
             step_score: how a process reward model's scores of the steps become one score; None for its own way.

@@ -1,6 +1,7 @@
 """The errors that Quorum raises on purpose.
 
 QuorumError                exit code 1
+├── EvaluatorFailed        an evaluator raised an exception, or returned something other than scores
 ├── Unavailable            a service does not answer; it may work later
 └── InputError             exit code 2: a file, an option or a request is invalid
     ├── NeedsOption        the command works with one more option
@@ -23,6 +24,10 @@ MOST_COMPARED = 40  # characters; comparing a long text with every name takes se
 
 class QuorumError(Exception):
     """A failure that the user can understand and act on."""
+
+
+class EvaluatorFailed(QuorumError):
+    """An evaluator gave no usable scores. The message is safe to show to a server's clients; the log has the rest."""
 
 
 class Unavailable(QuorumError):

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from quorum.errors import InputError
+from quorum.models.capabilities import runs_model
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.clusters import SUM_DECIMALS, Cluster, is_scored, largest_clusters
 from quorum.reranking.options import SelectorOptions, make_selector
@@ -40,6 +41,7 @@ class Choice:
         is_tied, caveat, explanation: see `Ranking`.
         fallback: with `needs_reply`, the candidate to show although there is no winner.
         asked: what a scoring rule other than `all` asked for.
+        failure: a sentence on scores that are missing, if any are.
     """
 
     strategy: str
@@ -59,6 +61,7 @@ class Choice:
     is_tied: bool = False
     fallback: Candidate | None = None
     asked: PartialScores | None = None
+    failure: str | None = None
 
     @property
     def given(self) -> Candidate | None:
@@ -68,7 +71,7 @@ class Choice:
     @property
     def notes(self) -> tuple[str, ...]:
         """Sentences to show with the answer."""
-        return tuple(note for note in (self.explanation, self.caveat) if note)
+        return tuple(note for note in (self.failure, self.explanation, self.caveat) if note)
 
 
 def choose_answer(
@@ -134,11 +137,19 @@ def choose_answer(
         is_tied=ranking.is_tied,
         fallback=fallback,
         asked=asked,
+        failure=None if scorer is None else _failure(scorer, fell_back=fell_back),
     )
     if needs_solution and not clusters and fallback and fallback.generation.strip() and not fallback.is_cut_off:
         which = "one of the solutions, unchecked" if fallback.score is None else "the best-scored solution"
         return replace(choice, winner=fallback, reason=None, explanation=f"There is no final answer. This is {which}.")
     return choice
+
+
+def _failure(scorer: CachedScorer, *, fell_back: bool) -> str | None:
+    if scorer.error is not None or fell_back:
+        why = scorer.error or "it could not score any solution."
+        return f"The evaluator returned no scores, so the majority vote chose the answer: {why}"
+    return "The evaluator failed on some solutions, so their scores are missing." if scorer.num_failed else None
 
 
 def _scored_and_ranked(
@@ -162,8 +173,7 @@ def choose_given(samples: CandidateSet, options: SelectorOptions, evaluator: "Ev
     """Choose among the solutions that a caller brings: with an evaluator, or else by the scores that they have.
 
     Raises:
-        InputError: see `make_selector`.
-        QuorumError: the evaluator failed.
+        InputError: see `make_selector`; or a reranker cannot read these solutions.
     """
     selector = make_selector(
         options if evaluator is not None else replace(options, calibrations=None),
@@ -176,7 +186,7 @@ def choose_given(samples: CandidateSet, options: SelectorOptions, evaluator: "Ev
         raise InputError("the evaluator compares the solutions with the question. Pass it as `problem`.")
     scorer = CachedScorer(evaluator, samples.problem)
     choice = choose_answer(selector, samples, scorer=scorer, max_risk=options.max_risk)
-    if scorer.error is not None:
+    if isinstance(scorer.error, InputError) and not runs_model(evaluator):
         raise scorer.error
     return choice
 

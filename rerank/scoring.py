@@ -1,6 +1,5 @@
 """Score the solutions of one problem with an evaluator."""
 
-import math
 from collections.abc import Iterator, Sequence
 from concurrent.futures import CancelledError
 from contextlib import contextmanager
@@ -8,10 +7,11 @@ from operator import attrgetter
 from time import perf_counter
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
-from quorum.errors import QuorumError
+from quorum.errors import EvaluatorFailed, QuorumError
 from quorum.models.caller import cancelled
 from quorum.models.capabilities import check_solutions, criticize, num_checks, score_solutions, scores_alone
 from quorum.models.protocols import Critique
+from quorum.models.score_checks import catching_failures, checked_scores, has_failed
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.scoring_rules import Call, PartialScores, replay_rule, score_by_rule
 from quorum.reranking.selector import Selector
@@ -38,6 +38,7 @@ class CachedScorer:
         error: why the last call returned nothing.
         took_s: seconds spent scoring.
         num_calls: checks of distinct solutions so far.
+        num_failed: scores and checks that came back as NaN.
     """
 
     def __init__(self, evaluator: "Evaluator | None", problem: str) -> None:
@@ -46,7 +47,7 @@ class CachedScorer:
         self._scores: dict[str, float | None] = {}
         self._tokens_before = 0 if evaluator is None else evaluator.num_tokens
         self.error: QuorumError | None = None
-        self.took_s, self.num_calls = 0.0, 0
+        self.took_s, self.num_calls, self.num_failed = 0.0, 0, 0
 
     @property
     def num_tokens(self) -> int:
@@ -71,14 +72,15 @@ class CachedScorer:
         if self._evaluator is None:
             return {}
         if isinstance(self._evaluator, CandidateEvaluator) and scores_alone(self._evaluator):
-            with self._attempt(len(candidates)):
-                scores = self._evaluator.score_candidates(self._problem, candidates)
+            with self._attempt(len(candidates)), catching_failures(self._evaluator):
+                results = self._evaluator.score_candidates(self._problem, candidates)
+                scores = self._usable(checked_scores(self._evaluator, results, len(candidates)))
                 return {candidate.sample: score for candidate, score in zip(candidates, scores, strict=True)}
             return {}
         texts = [text for text in dict.fromkeys(c.generation for c in candidates) if text not in self._scores]
         with self._attempt(len(texts) * num_checks(self._evaluator)):
-            for text, score in zip(texts, score_solutions(self._evaluator, self._problem, texts), strict=True):
-                self._scores[text] = None if score is None or math.isnan(score) else score
+            scores = self._usable(score_solutions(self._evaluator, self._problem, texts))
+            self._scores.update(zip(texts, scores, strict=True))
             return {candidate.sample: self._scores[candidate.generation] for candidate in candidates}
         return {}
 
@@ -103,9 +105,17 @@ class CachedScorer:
         """Once the evaluator has failed, the remaining calls fail without it."""
         if self.error is None and num_checks(self._evaluator) > 1:
             with self._attempt(len(calls)):
-                return check_solutions(self._evaluator, self._problem, [(c.generation, check) for c, check in calls])
+                checks = [(c.generation, check) for c, check in calls]
+                results = self._usable(check_solutions(self._evaluator, self._problem, checks))
+                if self.num_failed == self.num_calls > 1:  # a rule would go on to ask for every other check
+                    raise EvaluatorFailed(self.note or "all its calls failed.")
+                return results
         scores = {} if self.error is not None else self.score([candidate for candidate, _ in calls])
         return [scores.get(candidate.sample) for candidate, _ in calls]
+
+    def _usable(self, scores: Sequence[float | None]) -> list[float | None]:
+        self.num_failed += sum(map(has_failed, scores))
+        return [None if has_failed(score) else score for score in scores]
 
     @contextmanager
     def _attempt(self, num_calls: int) -> Iterator[None]:

@@ -5,7 +5,7 @@ import json
 import math
 import time
 from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
@@ -26,9 +26,10 @@ from quorum.server.health import ModelServerHealth
 from quorum.server.history.store import SolveHistory
 from quorum.server.metrics import ServerMetrics
 from quorum.server.settings import ServeSettings
-from quorum.server.worker.process import Events, ShuttingDown, WorkerProcess, next_event
+from quorum.server.worker.process import Events, ShuttingDown, TimeLimit, WorkerProcess, next_event
 
 READY_WAIT_S = 5.0  # how long a request waits for a process that is starting
+VOTE_S = 3.0  # after the time limit, to choose without the scores
 MAX_TOOL_TURNS = 10_000
 TEXT_TIMEOUT_S = 20.0
 SLOW_TEXT_PER_S = 200_000  # characters; long solutions get this much more time
@@ -125,7 +126,15 @@ class Service:
         """Run a job in which the evaluator reads some texts. Each counts as one token of the API key's budget."""
         deadline = time.monotonic() + score_timeout_s(self.settings, sum(map(len, texts)))
         job = self.model_job(context_of(request), task, fields, num_tokens=len(texts), deadline=deadline)
-        return await unless_disconnected(request.receive, _result(job, deadline))
+        result = self._result_or_vote if task == "rerank" else _result
+        return await unless_disconnected(request.receive, result(job, deadline))
+
+    async def _result_or_vote(self, job: AbstractAsyncContextManager[Events], deadline: float) -> dict[str, Any]:
+        async with job as events:
+            with suppress(TimeLimit):
+                return await _done(events, deadline)
+            self.worker.hurry(events, "within the time limit.")
+            return await _done(events, time.monotonic() + VOTE_S)
 
     async def process_text(
         self, request: Request, task: str, fields: dict[str, Any], *, texts: Sequence[str] = ()
@@ -162,10 +171,14 @@ async def _until_ready(worker: WorkerProcess, deadline: float) -> None:
 
 async def _result(job: AbstractAsyncContextManager[Events], deadline: float) -> dict[str, Any]:
     async with job as events:
-        while True:
-            found = await next_event(events, deadline)
-            if found is not None and found[0] == "done":
-                return found[1]
+        return await _done(events, deadline)
+
+
+async def _done(events: Events, deadline: float) -> dict[str, Any]:
+    while True:
+        found = await next_event(events, deadline)
+        if found is not None and found[0] == "done":
+            return found[1]
 
 
 def json_response(content: Mapping[str, Any] | list[Any]) -> Response:

@@ -63,7 +63,7 @@ class ServeSettings(Section):
     )
     generator: str = Field("embedded", description="The model that writes solutions.")
     evaluator: str | None = Field(None, description="`none`: majority vote; null: the generator's default evaluator.")
-    device: str | None = Field(None, description="For in-process models; null: a GPU if there is one.")
+    device: str | None = Field(None, description="For in-process models; null: a CUDA GPU if there is one.")
     sampling: GeneratorOptions = Field(
         GeneratorOptions(), description="Prompt and sampling, as in `quorum solve`. Requests may override some of it."
     )

@@ -3,7 +3,6 @@
 import contextlib
 import time
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 import psutil
@@ -21,7 +20,7 @@ def wait_until(condition: Callable[[], object], limit_s: float = HANGS_S) -> Non
 
 def wait_until_ended(pid: int) -> None:
     """Wait until a process has ended, whether or not its parent has noticed."""
-    wait_until(lambda: _state(pid) in ("", "Z", "X"))
+    wait_until(lambda: _has_ended(pid))
 
 
 def children(*fields: str, recursive: bool = False) -> list[dict[str, Any]]:
@@ -33,9 +32,8 @@ def children(*fields: str, recursive: bool = False) -> list[dict[str, Any]]:
     return found
 
 
-def _state(pid: int) -> str:
-    """The letter that Linux gives the state of a process; empty if there is none."""
+def _has_ended(pid: int) -> bool:
     try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
-    except (FileNotFoundError, ProcessLookupError):  # also while it is read
-        return ""
+        return psutil.Process(pid).status() in (psutil.STATUS_ZOMBIE, psutil.STATUS_DEAD)
+    except psutil.NoSuchProcess:
+        return True

@@ -18,6 +18,8 @@ from functools import partial
 from pathlib import Path
 from random import Random
 
+import psutil
+
 from quorum.generator.batch import SamplingPlan
 from quorum.generator.sampling import sample_file
 from quorum.models import Completion, Request, SamplingParams
@@ -104,8 +106,8 @@ def processes_of(process: subprocess.Popen[bytes], backend: str) -> dict[str, li
     """The job's processes by kind, where there are any."""
     found: dict[str, list[int]] = {"driver": [process.pid]}
     for pid in descendants(process.pid):
-        with contextlib.suppress(OSError):
-            command = Path(f"/proc/{pid}/cmdline").read_bytes()
+        with contextlib.suppress(psutil.Error):
+            command = " ".join(psutil.Process(pid).cmdline()).encode()
             for kind, mark in KINDS[backend].items():
                 if mark in command:
                     found.setdefault(kind, []).append(pid)
@@ -114,14 +116,8 @@ def processes_of(process: subprocess.Popen[bytes], backend: str) -> dict[str, li
 
 def descendants(pid: int) -> Iterator[int]:
     """The processes that a process has started, and so on. Any of them may end at any moment."""
-    children: list[int] = []
-    with contextlib.suppress(OSError):
-        for task in Path(f"/proc/{pid}/task").iterdir():
-            with contextlib.suppress(OSError):
-                children += map(int, (task / "children").read_text().split())
-    for child in children:
-        yield child
-        yield from descendants(child)
+    with contextlib.suppress(psutil.NoSuchProcess):
+        yield from (child.pid for child in psutil.Process(pid).children(recursive=True))
 
 
 def _has_passed(limit: int, log: Path, process: subprocess.Popen[bytes]) -> bool:

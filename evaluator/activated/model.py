@@ -37,7 +37,9 @@ def load_activated(
     if isinstance(generator, TransformersEngine) and full_name(generator.name) == card.probed_model:
         model = ActivatedModel(generator.loaded, folder, generator.keep_states())
     else:
-        loaded = load_model(card.probed_model, device=device, dtype=precision or evaluator_precision(device))
+        loaded = load_model(
+            card.probed_model, device=device, dtype=precision or evaluator_precision(card.probed_model, device)
+        )
         model = ActivatedModel(loaded, folder, PrefixCache())
     calibration = calibration_of(card, name=str(folder)) if calibrated else None
     return Scorer(model, name=str(folder), calibrate=calibration.scores if calibration else None)

@@ -18,7 +18,7 @@ from safetensors.torch import load_file, save, save_file
 from torch import Tensor
 
 from quorum.errors import InputError
-from quorum.evaluator.own_reply import DAY, ReplyTokens
+from quorum.evaluator.own_reply import ReplyTokens
 from quorum.evaluator.verdict import score_of
 from quorum.models.loading import full_name
 from quorum.models.model_folder import ADAPTERS, MODEL_FILES, check_kind, content_digest, read_card
@@ -28,6 +28,7 @@ from quorum.models.pytorch.kv_cache import cache_argument, values_per_token
 from quorum.models.pytorch.prefix_cache import cache_of, states_of
 from quorum.models.pytorch.reader import unrounded
 from quorum.models.pytorch.token_trees import MAX_NODES, ONE_TREE, IntArray, Tree, cost_of, grow, to_rows
+from quorum.models.template_date import DAY
 from quorum.samples.write import atomic_file
 from quorum.training.disk import GIB
 from quorum.training.logprobs import override_forward

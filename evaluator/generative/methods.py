@@ -17,9 +17,17 @@ import itertools
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from quorum.answers import cluster, extract_answer, is_correct
-from quorum.evaluator.generative.reply_evaluator import PARAMS, Questions, ReplyEvaluator, Verdicts, share
+from quorum.evaluator.generative.reply_evaluator import (
+    PARAMS,
+    Questions,
+    ReplyEvaluator,
+    Verdicts,
+    request_failed,
+    share,
+)
 from quorum.models.names import CLAIMS, COMPARE, NUM_VERDICTS, PROGRAMS, VERDICTS
 from quorum.models.prompts import quoted
 from quorum.models.protocols import Completion, Critique, Request, Sampler
@@ -234,11 +242,17 @@ class ClaimEvaluator(ReplyEvaluator):
         keys = list(dict.fromkeys((problem, solution) for problem, solutions in problems for solution in solutions))
         requests = [_request(_LIST, problem=problem, solution=text, most=str(MOST_CLAIMS)) for problem, text in keys]
         found: dict[tuple[str, str], Sequence[str]] = {}
+        failed: set[str] = set()
         for completion in self.sampler.sample(requests, PARAMS) if requests else ():
             listed = [" ".join(claim.split()) for claim in _CLAIM.findall(completion.text)][:MOST_CLAIMS]
             found[keys[completion.request]] = tuple(dict.fromkeys(listed))
             self._count(completion, is_clear=bool(listed))
-        return [ask_about_claims(problem, solutions, found) for problem, solutions in problems]
+            if request_failed(completion):
+                failed.add(keys[completion.request][0])
+        return [
+            replace(ask_about_claims(problem, solutions, found), has_failed=problem in failed)
+            for problem, solutions in problems
+        ]
 
 
 def translations(sampler: Sampler) -> "ProgramEvaluator":

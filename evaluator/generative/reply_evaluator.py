@@ -20,6 +20,7 @@ from quorum.models.protocols import (
     Sampler,
     SamplingParams,
 )
+from quorum.models.remote.errors import TOO_LONG
 from quorum.samples.fields.chat import bare_solution
 
 # Greedy reasoning models repeat themselves without end. Five alternatives hold both verdicts, unless one is certain.
@@ -45,10 +46,17 @@ class Questions:
     Attributes:
         requests: may be empty.
         scores: turns the verdicts, in the order of the requests, into a score for each solution.
+        has_failed: a request failed while these were prepared.
     """
 
     requests: Sequence[Request]
     scores: Callable[[Sequence[Verdicts]], list[float | None]]
+    has_failed: bool = False
+
+
+def request_failed(completion: Completion) -> bool:
+    """Whether a reply is missing for another reason than the length of its prompt, so that it may arrive next time."""
+    return completion.finish_reason == "error" and not TOO_LONG.search(completion.error or "")
 
 
 @dataclass
@@ -95,7 +103,7 @@ class ReplyEvaluator:
         return replace(self, sampler=sampler or self.sampler)
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
-        """The score of each solution; None if no reply has a verdict on it."""
+        """The score of each solution; None if no reply has a verdict on it, and NaN if requests failed."""
         ((_, scores),) = self.score_problems([(problem, solutions)])
         return scores
 
@@ -114,13 +122,19 @@ class ReplyEvaluator:
             [[None] * len(request.seeds) for request in questions.requests] for questions in asked
         ]
         num_missing = [sum(map(len, found)) for found in verdicts]
-        yield from ((number, asked[number].scores([])) for number, missing in enumerate(num_missing) if not missing)
+        failed = [questions.has_failed for questions in asked]
+
+        def scores(number: int) -> list[float | None]:
+            return [math.nan if s is None and failed[number] else s for s in asked[number].scores(verdicts[number])]
+
+        yield from ((number, scores(number)) for number, missing in enumerate(num_missing) if not missing)
         for completion in self.sampler.sample(requests, PARAMS) if requests else ():
             number, place = places[completion.request]
             verdicts[number][place][completion.sample] = self._read(completion)
+            failed[number] |= request_failed(completion)
             num_missing[number] -= 1
             if not num_missing[number]:
-                yield number, asked[number].scores(verdicts[number])
+                yield number, scores(number)
 
     def _questions(self, problems: Sequence[tuple[str, Sequence[str]]]) -> list[Questions]:
         return [self.ask(problem, solutions) for problem, solutions in problems]

@@ -154,7 +154,7 @@ class RewardModel:
         Raises:
             InputError: see `load_model`; or the model has more than two labels.
         """
-        loaded, has_steps = load_reward_model(name, device=device, dtype=precision or evaluator_precision(device))
+        loaded, has_steps = load_reward_model(name, device=device, dtype=precision or evaluator_precision(name, device))
         calibration = calibration_of(loaded.card, name=name) if calibrated else None
         calibrate = calibration.scores if calibration else None
         format = PLAIN if calibration and loaded.card and loaded.card.reward_format is None else None

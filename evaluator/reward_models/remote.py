@@ -287,6 +287,7 @@ class RewardServer:
             beginnings = [separator.join([*steps[:end], ""]) for end in ends]
             return [(await self._numbers(one_text(problem, beginning), raw=True))[-1] for beginning in beginnings]
         except Refused:
+            await self._numbers(self._endpoint.body(*_TRIAL, PLAIN), raw=True)  # raises if it refuses every text
             return None
 
     async def _numbers(self, body: dict[str, Any], *, raw: bool) -> Numbers:

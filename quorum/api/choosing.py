@@ -34,7 +34,8 @@ class Reranked:
         confidence: in the answer, also if it is withheld.
         confidence_kind: "calibrated" if `confidence` is the probability that the answer is correct.
         reason: why there is no answer.
-        notes: why a reranker chose this answer, and why a confidence is not calibrated.
+        notes: what failed, why a reranker chose this answer, and why a confidence is not calibrated.
+        degraded: the evaluator failed, so the answer was chosen without some or all scores.
     """
 
     answer: str | None
@@ -45,6 +46,7 @@ class Reranked:
     confidence_kind: ConfidenceKind = field(default="vote share", compare=False)
     reason: str | None = field(default=None, compare=False)
     notes: tuple[str, ...] = field(default=(), compare=False)
+    degraded: bool = field(default=False, compare=False)
 
 
 def rerank(
@@ -102,6 +104,7 @@ def rerank(
         confidence_kind=choice.confidence_kind,
         reason=choice.reason,
         notes=choice.notes,
+        degraded=choice.failure is not None,
     )
 
 

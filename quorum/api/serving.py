@@ -8,8 +8,11 @@ import re
 import sys
 from typing import Any
 
+from pydantic import BaseModel
+from pydantic_core import to_jsonable_python
+
 from quorum.errors import InputError, explained_imports
-from quorum.loading.by_name import model_folder
+from quorum.loading.by_name import asked_model, model_folder
 from quorum.loading.local import LOCAL_TIMEOUT_S, is_local
 from quorum.loading.solving import resolved_options
 from quorum.models import Evaluator
@@ -36,8 +39,15 @@ def serve(*, evaluator: str | Evaluator | None = None, **settings: Any) -> None:
         settings, evaluator = {**settings, "evaluator": evaluator}, None
     elif evaluator is not None:
         _check_own(evaluator)
-    overrides = [f"{name}={json.dumps(value, default=str)}" for name, value in settings.items()]
+    overrides = [f"{name}={json.dumps(value, default=_as_json)}" for name, value in settings.items()]
     run_server(load_settings(None, os.environ, overrides), evaluator)
+
+
+def _as_json(value: object) -> Any:
+    """A setting that is an object, such as a `Policy`, a section of settings or a path."""
+    if isinstance(value, BaseModel):
+        return value.model_dump(mode="json", exclude_unset=True)
+    return to_jsonable_python(value, fallback=lambda other: other.item() if hasattr(other, "item") else str(other))
 
 
 def _check_own(evaluator: object) -> None:
@@ -74,7 +84,7 @@ def run_server(settings: ServeSettings, own_evaluator: Evaluator | None = None) 
 
 def _with_local(settings: ServeSettings) -> ServeSettings:
     """If a model is `local`, download it, and give requests more time."""
-    if not any(map(is_local, [*members(settings.generator), settings.evaluator])):
+    if not any(map(is_local, [*members(settings.generator), *members(asked_model(settings.evaluator or ""))])):
         return settings
     from quorum.models.llama_engine import prepare
 

@@ -65,9 +65,7 @@ class Solver(SolverOptions):
         problem = Problem(id=question.strip(), text=question.strip()) if isinstance(question, str) else question
         if not problem.text:
             raise InputError("the question is empty.")
-        generator, evaluator, options = self._loaded
-        evaluator = None if evaluator is None else for_request(evaluator)
-        yield from solver.ProblemSolver(generator, evaluator, options=options).events(problem, on_text=on_text)
+        yield from problem_solver(self).events(problem, on_text=on_text)
 
     @property
     def is_hosted(self) -> bool:
@@ -104,6 +102,12 @@ class Solver(SolverOptions):
             options, params=asked.params, prompt=asked.prompt, calibrations=calibrations, notes=notes
         )
         return models.generator, models.evaluator, how
+
+
+def problem_solver(of: Solver) -> solver.ProblemSolver:
+    """What solves one problem with a solver's models, and counts only that problem's tokens."""
+    generator, evaluator, options = of._loaded
+    return solver.ProblemSolver(generator, None if evaluator is None else for_request(evaluator), options=options)
 
 
 def solve(

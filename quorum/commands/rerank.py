@@ -78,14 +78,16 @@ def run(args: argparse.Namespace) -> int:
         say(f"warning: {counted(number, 'problem')}: {caveat}")
     if summary.num_unscored:
         unscored = counted(summary.num_unscored, "problem")
-        say(f"warning: no scores for {unscored}, so the majority vote chose. {summary.failure}".strip())
+        say(f"warning: incomplete or no scores for {unscored}; without any, the vote chose. {summary.failure}".strip())
+        if args.output is not None and not is_stream(args.output):
+            say("To ask only for the missing scores, run the same command again.")
     if not args.quiet:
         num_rows, took_s = summary.counts.num_rows, time.monotonic() - start
         size = f"{counted(summary.num_problems, 'problem')}, {counted(num_rows, 'sample')}"
         print(f"{size}, {num_rows / took_s:,.0f} samples/s", file=sys.stderr)
         for line in _outcome(summary, args):
             print(line, file=sys.stderr)
-    return 1 if summary.num_unscored and not summary.num_scored else 0
+    return 1 if summary.num_unscored else 0
 
 
 def _outcome(summary: "RerankSummary", args: argparse.Namespace) -> Iterator[str]:

@@ -83,14 +83,14 @@ def run(args: argparse.Namespace) -> int:
     }
     read = read_rows(files, options=read_options(args), counts=counts)
     with StoredRows(rows_to_score(read, limit=args.limit, output=output), output=output) as rows:
-        messages = _score(args, rows, output, settings=settings, part=part)
+        messages, has_failed = _score(args, rows, output, settings=settings, part=part)
     if not args.quiet:
         print_counts(counts)
-    if part is None and args.column == SCORE:
+    if not has_failed and part is None and args.column == SCORE:
         messages.append(f"Choose answers by score: quorum rerank {shlex.quote(str(output))}")
     for message in messages:
         print(inert(message), file=sys.stderr)
-    return 0
+    return 1 if has_failed else 0
 
 
 def _score(
@@ -100,8 +100,8 @@ def _score(
     *,
     settings: Mapping[str, Any],
     part: tuple[int, int] | None,
-) -> list[str]:
-    """Write the rows with their scores, and return what to tell about them."""
+) -> tuple[list[str], bool]:
+    """Write the rows with their scores. Return what to tell about them, and whether the evaluator failed."""
     from quorum.evaluator.generative.reply_evaluator import writes_replies
     from quorum.evaluator.scored_files import rows_in_chunk, score_file
     from quorum.loading.by_name import evaluator_notes, fits_twice
@@ -137,7 +137,7 @@ def _score(
     ]
     if args.precision == "bf16" and tally is not None and not writes_replies(evaluator) and fits_twice(args.evaluator):
         messages.append(_drift(evaluator, rows, args))
-    return messages
+    return messages, tally is not None and tally.nan > 0
 
 
 def _calibration(args: argparse.Namespace) -> dict[str, Any] | None:
@@ -159,7 +159,7 @@ def _summary(tally: "ScoreTally | None", evaluator: "Evaluator") -> str:
     counts = (
         (tally.failed, "without a score because their sampling failed"),
         (tally.too_long, f"without a score because {unscored}"),
-        (tally.nan, "with the score NaN because the evaluator returned no number"),
+        (tally.nan, "with the score NaN because the evaluator failed. To retry those, run the same command again."),
     )
     return "; ".join([f"{tally.rows:,} rows scored", *(f"{number:,} {what}" for number, what in counts if number)])
 

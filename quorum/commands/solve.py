@@ -5,6 +5,7 @@ import json
 import os
 import sys
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import asdict
 from functools import partial
 from itertools import islice
 from pathlib import Path
@@ -19,12 +20,15 @@ from quorum.solving.options import DEFAULTS, NONE
 from quorum.terminal import inert
 
 PROBLEMS_AT_A_TIME = 16  # on a server
-Answer = tuple[str, bool | None]  # the line of a problem, and whether its answer is correct
+Answer = tuple[
+    str, bool | None, bool
+]  # a problem's line, whether its answer is correct, and whether scores are missing
 
 if TYPE_CHECKING:
     from quorum.api.solving import Solver
     from quorum.problems import ProblemRow
     from quorum.runs.shards import Shards
+    from quorum.solving.events import Solved
     from quorum.solving.result import Solution
 
 
@@ -155,12 +159,13 @@ def _many(
     """Solve the problems of a file, one line each. A problem that fails does not stop the others.
 
     Args:
-        failures: gets the ids of the problems that failed.
+        failures: gets the ids of the problems that failed, or whose evaluator did.
         shards: keeps finished answers, which an interrupted run reuses.
     """
     from quorum.problems import read_problems
 
     verdicts: list[bool | None] = []
+    unscored: list[str] = []
     answer = partial(_answer, solver, as_json=args.json, shards=shards)
     for row, found in _answers(islice(read_problems([args.input]), args.limit), answer, is_hosted=solver.is_hosted):
         if isinstance(found, QuorumError):
@@ -170,7 +175,9 @@ def _many(
             problem = str(found)
             yield json.dumps({"id": row.id, "error": problem}) if args.json else inert(f"{row.id}\tfailed: {problem}")
             continue
-        line, is_correct = found
+        line, is_correct, is_unscored = found
+        if is_unscored:
+            unscored.append(row.id)
         verdicts.append(None if row.expected_answer is None else bool(is_correct))
         yield line
     if not verdicts and not failures:
@@ -180,8 +187,10 @@ def _many(
     num_graded = len(verdicts) - verdicts.count(None)
     graded = f", {verdicts.count(True):,} of {num_graded:,} answers correct" if num_graded else ""
     failed = f", {len(failures):,} failed" if failures else ""
-    retry = ". To retry only those that failed, run the same command again." if failures and shards else ""
+    failed += f", the evaluator failed on {len(unscored):,}" if unscored else ""
+    retry = ". To retry only those that failed, run the same command again." if failed and shards else ""
     print(f"{counted(len(verdicts) + len(failures), 'problem')}{graded}{failed}{retry}", file=sys.stderr)
+    failures += unscored
 
 
 def _answers(
@@ -206,22 +215,41 @@ def _answer(solver: "Solver", row: "ProblemRow", *, as_json: bool, shards: "Shar
     shard = "" if shards is None else shards.name([row.to_json()])
     if shards is not None and (shards.folder / shard).exists():
         line, is_correct = json.loads((shards.folder / shard).read_bytes())
-        return line, is_correct
+        return line, is_correct, False
     try:
-        solution = solver.solve(row.as_problem)
+        solved = _solved(solver, row, shards)
     except InputError:
         raise
     except QuorumError as error:
         return error
+    solution = solved.solution
     if solution.degraded:
         print(
             inert(f"warning: {row.id}: {' '.join(n for n in solution.notes if n not in solver.notes)}"), file=sys.stderr
         )
     is_correct = _is_correct(row, solution, solver)
     line = _record(row, solution, is_correct) if as_json else _line(row, solution, is_correct)
-    if shards is not None:
+    if shards is not None and not solved.unscored:
         shards.write(shard, [json.dumps([line, is_correct])])
-    return line, is_correct
+    return line, is_correct, bool(solved.unscored)
+
+
+def _solved(solver: "Solver", row: "ProblemRow", shards: "Shards | None") -> "Solved":
+    """If the evaluator fails, the samples are kept for the next run."""
+    from pydantic import TypeAdapter
+
+    from quorum.api.solving import problem_solver
+    from quorum.models import Completion
+    from quorum.solving.events import Solved
+
+    shard, drawn = "" if shards is None else shards.name([row.to_json(), "samples"]), []
+    if shards is not None and (shards.folder / shard).exists():
+        drawn = TypeAdapter(list[Completion]).validate_python(json.loads((shards.folder / shard).read_bytes()))
+    *_, solved = problem_solver(solver).events(row.as_problem, drawn_before=drawn)
+    assert isinstance(solved, Solved)
+    if shards is not None and solved.unscored:
+        shards.write(shard, [json.dumps(list(map(asdict, solved.unscored)))])
+    return solved
 
 
 def _is_correct(row: "ProblemRow", solution: "Solution", solver: "Solver") -> bool | None:

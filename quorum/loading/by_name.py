@@ -56,7 +56,7 @@ def load_generator(
 
     Args:
         name: see the top of this file.
-        device: a PyTorch device, such as cuda:1; None for a GPU if there is one. Ignored by servers, vLLM and the
+        device: a PyTorch device, such as cuda:1; None for a CUDA GPU, if any. Ignored by servers, vLLM and the
             embedded models.
         precision: of weights and computation; None for that of the saved weights, if the processor supports it.
         chat: whether prompts go through the chat template; None if there is one, or as the model's card says.
@@ -194,7 +194,7 @@ def _loaded(
     from quorum.evaluator.scoring import Scorer
     from quorum.models.loading import evaluator_precision
 
-    precision = precision or evaluator_precision(device)
+    precision = precision or evaluator_precision(path, device)
     card = model_card(path, "evaluator") if calibrated else None
     as_calibrated: StepScore | None = "last" if card and card.calibration and card.reward_format is None else None
     kind = RewardModel if is_reward_model(path) else Scorer
@@ -327,7 +327,7 @@ def precision_of(name: str, asked: Precision | None, *, device: str | None = Non
         return "fp32"
     from quorum.models.loading import evaluator_precision
 
-    return evaluator_precision(device)
+    return evaluator_precision(_language_model(name), device)
 
 
 def scoring_precision(name: str, asked: Precision | None, *, device: str | None, output: Path) -> Precision | None:
@@ -345,8 +345,13 @@ def fits_twice(name: str) -> bool:
     """Whether an evaluator is so small that a second copy of it, in fp32, can be loaded for a comparison."""
     from quorum.models.loading import num_parameters
 
-    card = model_card(name, "evaluator")
-    return num_parameters((card and card.probed_model) or _path(asked_model(name), "evaluator")) <= MAX_COPIED
+    return num_parameters(_language_model(name)) <= MAX_COPIED
+
+
+def _language_model(evaluator: str) -> str:
+    """The evaluator's own folder or name on the hub, or that of the model under its probe or adapters."""
+    card = model_card(evaluator, "evaluator")
+    return (card and card.probed_model) or _path(asked_model(evaluator), "evaluator")
 
 
 def _runs_here(name: str) -> bool:

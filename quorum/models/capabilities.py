@@ -4,12 +4,12 @@ Commands, the solver and the server call these functions instead of asking for a
 """
 
 import itertools
-import math
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, cast
 
-from quorum.errors import QuorumError
 from quorum.models.protocols import CheckingEvaluator, Critique, Evaluator, Sampler
+from quorum.models.score_checks import catching_failures, checked_scores, has_failed
 
 if TYPE_CHECKING:
     from quorum.models.remote.sample_tasks import DrawsInTasks
@@ -40,8 +40,17 @@ def waits_for_samples(evaluator: object, sampler: object) -> bool:
 
 def check_solutions(evaluator: object, problem: str, checks: Sequence[tuple[str, int]]) -> list[float | None]:
     """The results of some checks for one problem; see `CheckingEvaluator`."""
-    ((_, results),) = cast(CheckingEvaluator, evaluator).check_problems([(problem, checks)])
+    ((_, results),) = check_problems(evaluator, [(problem, checks)])
     return results
+
+
+def check_problems(
+    evaluator: object, problems: Sequence[tuple[str, Sequence[tuple[str, int]]]]
+) -> Iterator[tuple[int, list[float | None]]]:
+    """The same for several problems, each with its index, in any order."""
+    with catching_failures(evaluator):
+        for number, results in cast(CheckingEvaluator, evaluator).check_problems(problems):
+            yield number, checked_scores(evaluator, results, len(problems[number][1]))
 
 
 def runs_model(evaluator: object) -> bool:
@@ -69,14 +78,10 @@ def score_solutions(evaluator: Evaluator, problem: str, solutions: Sequence[str]
     """One score for each solution.
 
     Raises:
-        QuorumError: the evaluator returns more or fewer.
+        QuorumError: the evaluator failed; see `score_checks.py`.
     """
-    scores = list(evaluator.score(problem, solutions)) if solutions else []
-    if len(scores) != len(solutions):
-        raise QuorumError(
-            f"{evaluator.name} must return one score for each solution, but gave {len(scores)} for {len(solutions)}."
-        )
-    return scores
+    with catching_failures(evaluator):
+        return checked_scores(evaluator, evaluator.score(problem, solutions), len(solutions)) if solutions else []
 
 
 def score_problems(
@@ -84,7 +89,9 @@ def score_problems(
 ) -> Iterator[tuple[int, list[float | None]]]:
     """(index of the problem, scores of its solutions), in any order. By default, one problem after another."""
     if hasattr(evaluator, "score_problems"):
-        yield from evaluator.score_problems(problems)
+        with catching_failures(evaluator):
+            for number, scores in evaluator.score_problems(problems):
+                yield number, checked_scores(evaluator, scores, len(problems[number][1]))
     else:
         for number, (problem, solutions) in enumerate(problems):
             yield number, score_solutions(evaluator, problem, solutions)
@@ -93,14 +100,17 @@ def score_problems(
 def criticize(evaluator: Evaluator, solutions: Sequence[tuple[str, str]]) -> Iterator[tuple[int, Critique]]:
     """(index of the problem and solution, its critique), in any order. By default a critique is only a score."""
     if (critiques := getattr(evaluator, "critiques", None)) is not None:
-        yield from critiques(solutions)
+        with catching_failures(evaluator):
+            for index, critique in critiques(solutions):
+                (score,) = checked_scores(evaluator, [critique.score], 1)
+                yield index, replace(critique, score=None if has_failed(score) else score)
         return
     for problem, group in itertools.groupby(enumerate(solutions), key=lambda item: item[1][0]):
         indices, before = [index for index, _ in group], evaluator.num_tokens
         scores = score_solutions(evaluator, problem, [solutions[index][1] for index in indices])
         num_tokens = (evaluator.num_tokens - before) // len(indices)
         for index, score in zip(indices, scores, strict=True):
-            yield index, Critique(None if score is None or math.isnan(score) else score, None, num_tokens)
+            yield index, Critique(None if has_failed(score) else score, None, num_tokens)
 
 
 def draws_in_tasks(sampler: object) -> "DrawsInTasks | None":

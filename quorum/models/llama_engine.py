@@ -16,6 +16,7 @@ from quorum.errors import QuorumError
 from quorum.installation import pip_command
 from quorum.models.llama_cpp.client import CHARACTERS_PER_TOKEN, LlamaClient
 from quorum.models.llama_cpp.model_file import ADAPTER, NAME, model_file
+from quorum.models.llama_cpp.processor import check_processor, speed_advice
 from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
 from quorum.models.memory import GIB, available_bytes
 from quorum.models.openai_engine import OpenAIEngine
@@ -99,11 +100,13 @@ class _BudgetedDraw(ServerDraw):
 
 def prepare() -> Path:
     """Download the model unless it is there, and return its file; see `LlamaEngine`."""
+    check_processor()
     return model_file(check_memory=_context_for)
 
 
 def has_gpu() -> bool:
     """Whether llama.cpp finds a GPU: Metal on a Mac, or one that the installed build of xllamacpp supports."""
+    check_processor()
     return any("GPU" in device["type"].name for device in xllamacpp.get_device_info())
 
 
@@ -112,7 +115,7 @@ def device_note() -> str:
     if has_gpu():
         return f"{NAME} runs on the GPU."
     fix = f" To use your NVIDIA GPU, run: {pip_command()} --force-reinstall --index-url {CUDA_INDEX} xllamacpp"
-    return f"{NAME} runs on the CPU.{fix if shutil.which('nvidia-smi') else ''}"
+    return f"{NAME} runs on the CPU.{fix if shutil.which('nvidia-smi') else speed_advice()}"
 
 
 def running_server() -> LlamaServer:

@@ -353,7 +353,7 @@ def load_model(
         check_writes(name)
         factory = language_model_class(config)
     if dtype == "auto" and torch_device.type == "cuda":
-        dtype = "fp16" if config.dtype == torch.float16 else _half_precision()
+        dtype = "fp16" if config.dtype == torch.float16 else _half_precision(name)
     if torch_device.type == "cuda":  # cuDNN plans its attention anew for each shape, and each decoding step has another
         torch.backends.cuda.enable_cudnn_sdp(False)
     on_cpu = torch_device.type == "cpu"
@@ -426,16 +426,16 @@ def num_parameters(name: str) -> int:
         return int(AutoModel.from_config(read_config(name)).num_parameters())  # type: ignore[no-untyped-call]
 
 
-def evaluator_precision(device: str | None) -> Precision:
+def evaluator_precision(name: str, device: str | None) -> Precision:
     """The default precision of an evaluator: fp32 on a CPU, and 16 bits on a GPU, so that a 7B model fits."""
     on_gpu = torch.cuda.is_available() if device is None else device.startswith("cuda")
-    return _half_precision() if on_gpu else "fp32"
+    return _half_precision(name) if on_gpu else "fp32"
 
 
-def _half_precision() -> Precision:
-    """GPUs before Ampere, such as the T4, only emulate bf16."""
+def _half_precision(name: str) -> Precision:
+    """GPUs before Ampere, such as the T4, only emulate bf16. Gemma 3 needs it even there, since it overflows fp16."""
     is_old = torch.cuda.device_count() > 0 and not torch.cuda.is_bf16_supported(including_emulation=False)
-    return "fp16" if is_old else "bf16"
+    return "fp16" if is_old and not read_config(name).model_type.startswith("gemma3") else "bf16"
 
 
 def _placed(model: Any, device: torch.device, name: str) -> Any:

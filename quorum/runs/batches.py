@@ -91,6 +91,7 @@ def make_rows(
     keeps_rows: bool = False,
     keys: Callable[[Item], Iterable[tuple[str, int]]],
     may_stop_early: bool = False,
+    needs_retry: Callable[[Sequence[Row]], bool] | None = None,
     per_batch: int,
     settings: Mapping[str, Any],
     defaults: Mapping[str, Any] | None = None,
@@ -115,6 +116,8 @@ def make_rows(
             has those of an interrupted run.
         keys: returns the keys of an item's rows.
         may_stop_early: whether an item may have fewer rows than `keys` returns.
+        needs_retry: whether a failure has left gaps in the rows of a batch. They are written, but the file is not
+            complete, and the next run makes the batch again, with its journal.
         per_batch: items per batch.
         settings: everything that affects the rows, as JSON values. Resuming with different settings is an error.
         defaults: see `ShardedFile`.
@@ -150,7 +153,7 @@ def make_rows(
         num_resumed = 0
         for batch in batches:
             rows = file.shards.rows(batch.shard)
-            if batch.accepts(rows):
+            if batch.accepts(rows) and not (needs_retry and needs_retry(rows)):
                 num_resumed += len(rows)
                 _call_each(on_row, rows)
             else:
@@ -161,18 +164,21 @@ def make_rows(
             on_resume(num_resumed)
 
         failed: list[RowBatch[Item]] = []
-        work = partial(_make_shard, file.shards, make, keeps_rows)
+        work, has_gaps = partial(_make_shard, file.shards, make, keeps_rows, needs_retry), False
         for batch, is_done in _with_retries(work, missing, backend, pauses_s, has_answered=num_resumed > 0):
             if not is_done:
                 failed.append(batch)
                 continue
             rows = _rows_of(batch, file.shards)
+            has_gaps |= needs_retry is not None and needs_retry(rows)
             if on_batch is not None:
                 on_batch(rows)
             _call_each(on_row, rows)
 
         if len(failed) < len(batches):
-            file.finish_rows([batch.shard for batch in batches if batch not in failed], is_whole=not failed)
+            file.finish_rows(
+                [batch.shard for batch in batches if batch not in failed], is_whole=not (failed or has_gaps)
+            )
         if failed:
             raise QuorumError(_describe_failed(failed))
     return True
@@ -225,12 +231,19 @@ def _with_retries(
             time.sleep(pause_s)
 
 
-def _make_shard(shards: Shards, make: Callable[..., Sequence[Row]], keeps_rows: bool, batch: RowBatch[Item]) -> None:
+def _make_shard(
+    shards: Shards,
+    make: Callable[..., Sequence[Row]],
+    keeps_rows: bool,
+    needs_retry: Callable[[Sequence[Row]], bool] | None,
+    batch: RowBatch[Item],
+) -> None:
     """Make the rows of a batch and write its shard."""
     journal = shards.journal(batch.shard)
     rows = make(batch.items, journal=journal) if keeps_rows else make(batch.items)
     shards.write(batch.shard, [row.to_json() for row in rows])
-    journal.remove()
+    if not (needs_retry and needs_retry(rows)):
+        journal.remove()
 
 
 def _rows_of(batch: RowBatch[Item], shards: Shards) -> list[Row]:

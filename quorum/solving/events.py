@@ -85,10 +85,12 @@ class Solved:
 
     Attributes:
         reply: the sample that has won, or in a conversation, the one to show without a winner. None if it is withheld.
+        unscored: all samples if the evaluator failed, for another attempt.
     """
 
     solution: SolvedProblem
     reply: Completion | None = field(default=None, compare=False, repr=False)
+    unscored: tuple[Completion, ...] = field(default=(), compare=False, repr=False)
 
 
 Event = (

@@ -6,13 +6,12 @@ from collections.abc import Sequence
 from quorum.arithmetic.claims import false_calculations
 from quorum.generator.rounds import Rounds
 from quorum.reranking.choose import Choice
-from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.strategies import VOTE
 from quorum.solving.sampling import Sampling
 from quorum.types import Candidate
 
 
-def failure_notes(sampling: Sampling, num_asked: int, choice: Choice, scorer: CachedScorer) -> list[str]:
+def failure_notes(sampling: Sampling, num_asked: int, choice: Choice) -> list[str]:
     """A sentence for samples that failed, and one for scores that are missing."""
     sentences = []
     if num_failed := num_asked - len(choice.candidates):
@@ -22,10 +21,7 @@ def failure_notes(sampling: Sampling, num_asked: int, choice: Choice, scorer: Ca
     if any(c.round > number for c in sampling.candidates.values()) or (sampling.error and not num_failed):
         why = str(sampling.error or "most of its samples have no answer.")
         sentences.append(f"A later round failed, so round {number} decides: {why}")
-    if scorer.error is not None or choice.fell_back:
-        why = str(scorer.error or "it could not score any solution.")
-        sentences.append(f"The evaluator returned no scores, so the majority vote chose the answer: {why}")
-    return sentences
+    return [*sentences, choice.failure] if choice.failure else sentences
 
 
 def choice_notes(choice: Choice, *, has_evaluator: bool) -> list[str]:

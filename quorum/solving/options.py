@@ -40,7 +40,7 @@ class SolverOptions:
         f"samples per problem (default: {DEFAULT_N}, or fewer if the generator is slow on this machine)",
     )
     seed: NonNegativeInt = option(0, "sampling", "random seed (default: 0)")
-    device: str | None = option(None, "sampling", "cpu, cuda, cuda:1 or mps (default: a GPU if there is one)")
+    device: str | None = option(None, "sampling", "cpu, cuda, cuda:1 or mps (default: a CUDA GPU if there is one)")
     run_code: bool = option(
         False,
         "methods",

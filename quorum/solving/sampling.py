@@ -1,6 +1,6 @@
 """Draw the samples of one problem: all at once, or until a stopping rule is met."""
 
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from concurrent.futures import CancelledError
 from dataclasses import replace
 from functools import partial
@@ -32,6 +32,7 @@ class Sampling:
     Args:
         request: with a seed for every sample that may be drawn.
         read: finds the answer of a completion.
+        drawn_before: by sample index, the completions of an earlier attempt. They are not drawn again.
 
     Attributes:
         completions: those that count, failed ones included, by sample index.
@@ -42,8 +43,14 @@ class Sampling:
     """
 
     def __init__(
-        self, sampler: Sampler, request: Request, params: SamplingParams, read: Callable[[Completion], Candidate]
+        self,
+        sampler: Sampler,
+        request: Request,
+        params: SamplingParams,
+        read: Callable[[Completion], Candidate],
+        drawn_before: Mapping[int, Completion],
     ) -> None:
+        self._drawn_before = drawn_before
         self._sampler, self._request, self._params, self._read = sampler, request, params, read
         self.completions: dict[int, Completion] = {}
         self.candidates: dict[int, Candidate] = {}
@@ -125,8 +132,10 @@ class Sampling:
         return reason if reason == "budget" or any(c.finish_reason != "error" for c in counted) else None
 
     def _draw(self, samples: range, slots: Slots | None = None) -> Generator[Completion, None, None]:
-        seeds = self._request.seeds[samples.start : samples.stop]
-        return self._arriving([replace(self._request, seeds=seeds, samples=tuple(samples), slots=slots)])
+        yield from (self._drawn_before[i] for i in samples if i in self._drawn_before)
+        if missing := tuple(i for i in samples if i not in self._drawn_before):
+            seeds = tuple(self._request.seeds[i] for i in missing)
+            yield from self._arriving([replace(self._request, seeds=seeds, samples=missing, slots=slots)])
 
     def _arriving(self, requests: Sequence[Request]) -> Generator[Completion, None, None]:
         """Completions and pieces of text have the numbers of their samples."""

@@ -4,7 +4,7 @@ The result is the same as from `quorum sample`, `quorum score` and `quorum reran
 scores each distinct text once, and only in clusters that the strategy may choose from.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from time import perf_counter
@@ -136,7 +136,13 @@ class ProblemSolver:
         assert isinstance(last, Solved)
         return last.solution
 
-    def events(self, problem: Problem, *, on_text: Callable[[int, str], None] | None = None) -> Iterator[Event]:
+    def events(
+        self,
+        problem: Problem,
+        *,
+        on_text: Callable[[int, str], None] | None = None,
+        drawn_before: Sequence[Completion] = (),
+    ) -> Iterator[Event]:
         """Solve a problem and report progress.
 
         Yields a `SampleDrawn` for each sample in order of arrival, `SamplesClustered`, a `SampleScored` for each scored
@@ -148,6 +154,7 @@ class ProblemSolver:
 
         Args:
             on_text: gets the index of a sample and each new piece of its text; see `Request.on_text`.
+            drawn_before: `Solved.unscored` of an earlier attempt.
 
         Raises:
             QuorumError: every sample failed.
@@ -165,12 +172,12 @@ class ProblemSolver:
         readings: dict[int, Reading] = {}
         chat_vote = None if chat is None else ChatVote(chat, readings, options.policy)
         read = partial(self._candidate, problem.text, readings, chat_vote)
-        sampling = Sampling(self._writer, request, options.params, read)
+        sampling = Sampling(self._writer, request, options.params, read, {c.sample: c for c in drawn_before})
         vote = None if options.stop is None else self._online_vote(options.stop, problem.text, scorer, order)
         if vote is None:
             yield from sampling.all_at_once()
             yield from self._later_rounds(problem, sampling, scorer)
-        elif self._can_cancel:
+        elif self._can_cancel and not drawn_before:
             slots = Slots(vote.monitor.num_slots)
             self._running.add(slots)
             yield from sampling.in_slots(vote, slots)
@@ -201,7 +208,8 @@ class ProblemSolver:
         timings = Timings(generate_s, scorer.took_s, perf_counter() - start_s - generate_s - scorer.took_s)
         shown = choice.given or choice.fallback
         reply = None if shown is None else sampling.completions[shown.sample]
-        yield Solved(self._solution(choice, sampling, scorer, timings), reply)
+        unscored = tuple(c for c in sampling.completions.values() if choice.failure and c.finish_reason != "error")
+        yield Solved(self._solution(choice, sampling, scorer, timings), reply, unscored)
 
     def _later_rounds(self, problem: Problem, sampling: Sampling, scorer: CachedScorer) -> Iterator[Event]:
         rounds, options = self._rounds, self._options
@@ -250,7 +258,7 @@ class ProblemSolver:
     def _solution(self, choice: Choice, sampling: Sampling, scorer: CachedScorer, timings: Timings) -> SolvedProblem:
         budget = self._options.num_samples
         num_asked = budget if sampling.stopped in (None, "budget") else len(sampling.completions)
-        failures = failure_notes(sampling, num_asked, choice, scorer)
+        failures = failure_notes(sampling, num_asked, choice)
         given = choice.given
         return SolvedProblem(
             answer=None if given is None else given.answer,

@@ -20,7 +20,7 @@ from quorum.reranking.batch.rows import (
     validate_options,
 )
 from quorum.runs.batches import Backend
-from quorum.runs.resuming import json_hash, read_record, write_record
+from quorum.runs.resuming import json_hash, locked, read_record, write_record
 from quorum.runs.shards import MANIFEST, SETTINGS, ShardedFile, Shards
 from quorum.samples import ReadCounts, ReadOptions
 from quorum.samples.buckets import Buckets, Placed, merged, read_bucket, read_first, spread_rows
@@ -48,7 +48,7 @@ def rerank_file(
     """Write the selected answer to each problem as a line of JSON.
 
     Memory use does not grow with the number of rows. After a crash, calling it again resumes with the missing buckets
-    and writes the same bytes.
+    and writes the same bytes. It also retries the problems on which the evaluator failed.
 
     Args:
         rows: each with its file and line.
@@ -86,11 +86,12 @@ def rerank_file(
             buckets = spread_rows(placed, sources, folder, options=read_options, counts=counts, fewest=fewest)
             first.clear()
             summary = _rerank_buckets(file, output, buckets, options, read_options, run)
-        if summary.num_scored and options.evaluator is not None:
+        if summary.num_scored and not summary.num_unscored and options.evaluator is not None:
             record = {"run": _run_hash(output, all_settings), "summary": asdict(summary)}
             write_record(output.with_name(output.name + SETTINGS), record)
         return summary
-    with atomic_file(output) as lines:
+    folder = Path(f"{output.resolve()}{UNFINISHED}")  # of a run with a model, which may still be going on
+    with locked(folder, output=output) if folder.is_dir() else contextlib.nullcontext(), atomic_file(output) as lines:
         distinct = distinct_rows(first, options=read_options, counts=counts)
         summary, selected = select_answers(distinct, options, workers=workers)
         check_outcome(options, summary)
@@ -101,7 +102,9 @@ def rerank_file(
 def _finished(output: Path, settings: Mapping[str, Any]) -> RerankSummary | None:
     """The summary of the run with a model that has written this very output, if it had the same settings."""
     record = read_record(output.with_name(output.name + SETTINGS)) if output.is_file() else None
-    return _summary(record["summary"]) if record and record.get("run") == _run_hash(output, settings) else None
+    if record is None or record.get("run") != _run_hash(output, settings) or record["summary"].get("num_unscored"):
+        return None
+    return _summary(record["summary"])
 
 
 def _run_hash(output: Path, settings: Mapping[str, Any]) -> str:
@@ -160,10 +163,10 @@ class RerankBucket:
         selected = [f"{number} {line}" for number, line in zip(numbers.values(), lines, strict=True)]
         self.shards.write(task.shard, [json.dumps(asdict(replace(summary, counts=counts))), *selected])
 
-    def read_summary(self, task: BucketTask) -> RerankSummary | None:
+    def read_summary(self, name: str) -> RerankSummary | None:
         """The first line of a shard; None if the shard is missing or was written by an earlier version."""
         try:
-            with (self.shards.folder / task.shard).open("rb") as shard:
+            with (self.shards.folder / name).open("rb") as shard:
                 fields = json.loads(shard.readline())
             fields["caveats"]  # missing in an earlier version's
             return _summary(fields)
@@ -181,6 +184,9 @@ def _rerank_buckets(
 ) -> RerankSummary:
     work, paths = RerankBucket(file.shards, buckets.sources, options, read_options), buckets.paths
     tasks = [BucketTask(path, file.shards.name([i, len(paths)])) for i, path in enumerate(paths)]
+    for shard in file.shards.folder.glob("*.jsonl"):
+        if (earlier := work.read_summary(shard.name)) is not None and earlier.num_unscored:
+            shard.unlink()  # its journal stays
     summaries = _run(work, tasks, backend)
     if sum(s.num_greedy for s in summaries) < sum(s.num_problems for s in summaries):
         # Some problems have no greedy sample, so greedy samples vote, even in buckets where every problem has one.
@@ -197,20 +203,20 @@ def _rerank_buckets(
     summary = total(summaries, counts)
     check_outcome(options, summary)
     shards = [file.shards.folder / task.shard for task in tasks]
-    file.finish(lambda table: write_table(_merged(shards), table, name=output))
+    file.finish(lambda table: write_table(_merged(shards), table, name=output), is_whole=not summary.num_unscored)
     return summary
 
 
 def _run(work: RerankBucket, tasks: Sequence[BucketTask], backend: Backend) -> list[RerankSummary]:
     """Rerank the buckets that have no shard yet, and return the summary of each."""
-    missing = [task for task in tasks if work.read_summary(task) is None]
+    missing = [task for task in tasks if work.read_summary(task.shard) is None]
     killers = [task.path.name for task, is_done in backend(work, missing) if not is_done]
     if killers:
         raise QuorumError(
             f"{work.shards.folder}: {', '.join(killers)} killed the worker three times, often for lack of memory. The "
             "other buckets are kept. Run the same command again with fewer --workers or more memory."
         )
-    summaries = [summary for task in tasks if (summary := work.read_summary(task)) is not None]
+    summaries = [summary for task in tasks if (summary := work.read_summary(task.shard)) is not None]
     if len(summaries) < len(tasks):
         raise QuorumError(
             f"{work.shards.folder}: some buckets have no output. If workers run on other machines, choose an output "

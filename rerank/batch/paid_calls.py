@@ -7,10 +7,11 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from quorum.errors import QuorumError
 from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
 from quorum.models.capabilities import asked_sampler, for_request, score_solutions
+from quorum.models.score_checks import has_failed
 from quorum.runs.resuming import json_hash
-from quorum.samples.write import naming
 
 _REPLY_FIELDS = ("text", "num_tokens", "num_prompt_tokens", "finish_reason", "last_tokens")
 
@@ -21,20 +22,33 @@ class PaidCalls:
     def __init__(self, path: Path) -> None:
         self._path = path
         self._results: dict[str, Any] = {}
+        self._of_problem: list[str] = []
         for line in path.read_bytes().splitlines() if path.exists() else ():
             with contextlib.suppress(ValueError):  # it was cut off
                 self._results |= json.loads(line)
 
     def get(self, *asked: object) -> Any:
-        return self._results.get(json_hash(asked))
+        self._of_problem.append(key := json_hash(asked))
+        return self._results.get(key)
 
     def add(self, result: object, *asked: object) -> None:
+        self._write({json_hash(asked): result})
+
+    def forget_problem(self) -> None:
+        """Let the next run repeat the calls since `keeping`."""
+        self._write(dict.fromkeys(self._of_problem))
+
+    def _write(self, results: dict[str, Any]) -> None:
         """The line break comes first, so that a line that was cut off does not spoil the next one."""
-        with naming(self._path), self._path.open("a", encoding="utf-8") as file:
-            file.write("\n" + json.dumps({json_hash(asked): result}))
+        try:
+            with self._path.open("a", encoding="utf-8") as file:
+                file.write("\n" + json.dumps(results))
+        except OSError as error:  # it would pass for a failure of the evaluator
+            raise QuorumError(f"{self._path}: {error.strerror}. Fix that, and run the same command again.") from error
 
     def keeping(self, evaluator: Evaluator) -> Evaluator:
         """The evaluator for one problem. A judge's replies are kept one by one, and another model's scores."""
+        self._of_problem = []
         evaluator = for_request(evaluator)
         if (sampler := asked_sampler(evaluator)) is not None:
             return for_request(evaluator, _KeptReplies(sampler, self))
@@ -78,7 +92,7 @@ class _KeptScores:
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         scores: list[float | None] | None = self._calls.get(problem, solutions)
-        if scores is None:
+        if scores is None or any(map(has_failed, scores)):
             scores = score_solutions(self._evaluator, problem, solutions)
             self._calls.add(scores, problem, solutions)
         return scores

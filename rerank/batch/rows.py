@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, fields, replace
 from typing import Any
 
 from quorum.answers.policy import Policy
-from quorum.errors import InputError
+from quorum.errors import EvaluatorFailed, InputError
 from quorum.models import Evaluator
 from quorum.models.capabilities import for_request
 from quorum.programs.solutions import with_values
@@ -132,8 +132,10 @@ def select_answers(
         evaluator = options.scorer and (for_request if paid is None else paid.keeping)(options.scorer)
         scorer = None if evaluator is None else CachedScorer(evaluator, problem.problem.text)
         choices.append(_choose(problem, stored[problem.problem.id], options, scorer))
-        if scorer is not None and choices[-1].fell_back:
-            failures.append(scorer.note or "")
+        if scorer is not None and choices[-1].failure:
+            failures.append(str(scorer.error or scorer.note or ""))
+            if paid is not None and not (scorer.error or scorer.num_failed):  # no reply had a verdict
+                paid.forget_problem()
     selected = [_record(problem, choice, options) for problem, choice in zip(problems, choices, strict=True)]
     given = [choice for choice in choices if choice.reason is None]
     summary = RerankSummary(
@@ -238,8 +240,8 @@ def _choose(
     choice = choose_answer(
         selector, samples, scorer=scorer, max_risk=options.max_risk, caveat=options.caveat, needs_solution=has_rounds
     )
-    if scorer is not None and scorer.error is not None:
-        raise scorer.error
+    if scorer is not None and scorer.error is not None and not isinstance(scorer.error, EvaluatorFailed):
+        raise scorer.error  # a wrong key or a server that is down would fail on every other problem too
     is_stale = stored is not None and options.strategy is None and stored.is_stale(samples)
     return replace(choice, caveat=STALE) if is_stale else choice
 

@@ -19,6 +19,7 @@ from quorum.server.service import Service, service_of
 SOLUTION_PATHS = frozenset(("/v1/rerank", "/v1/score", "/get_reward", "/verify"))
 USUAL_BODY_BYTES = 4 * 2**20
 MAX_LARGE_BODIES = 8  # at a time; each takes a few times its size in memory
+MAX_VALUES = 50_000  # 1,024 candidates with every field have 45,000; each takes up to 200 bytes, however short it is
 _CLOSE = {"connection": "close"}
 
 
@@ -29,12 +30,24 @@ class JsonRequest(Request):
         body = await self.body()
         async with service_of(self).turn:
             await asyncio.sleep(0)
+            if has_too_many_values(body):
+                raise HTTPException(413, f"The request body must have at most {MAX_VALUES} JSON values.")
             try:
                 return from_json(body)
             except ValueError as error:
                 if "recursion limit" in str(error):
                     raise HTTPException(400, "The request body is nested more than 200 levels deep.") from error
                 raise HTTPException(400, "The request body is not valid JSON in UTF-8.") from error
+
+
+def has_too_many_values(body: bytes) -> bool:
+    """Count the commas and opening brackets outside strings, without parsing."""
+    if sum(map(body.count, b",[{")) <= MAX_VALUES:
+        return False
+    unescaped = body.replace(b"\\\\", b"").replace(b'\\"', b"")
+    if unescaped.count(b'"') > 4 * MAX_VALUES:  # around each value and its name
+        return True
+    return sum(map(b"".join(unescaped.split(b'"')[::2]).count, b",[{")) > MAX_VALUES
 
 
 class JsonRoute(APIRoute):

@@ -3,8 +3,10 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from quorum.errors import EvaluatorFailed, QuorumError, Unavailable
 from quorum.models import Evaluator
 from quorum.models.capabilities import score_solutions, scores_alone
+from quorum.models.score_checks import LOG, has_failed
 from quorum.reranking.candidates import CandidateSet, read_candidates
 from quorum.reranking.choose import choose_given
 from quorum.reranking.options import SelectorOptions, cannot_score_alone
@@ -24,8 +26,23 @@ def score(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     scores: list[float | None] = []
     for item in fields["items"]:
         models.job.check()
-        scores += map(finite, score_solutions(evaluator, item["question"], item["solutions"]))
+        scores += _scores(evaluator, item["question"], item["solutions"])
     yield "done", {"scores": scores, "model": evaluator.name, "usage": {"evaluator_tokens": evaluator.num_tokens}}
+
+
+def _scores(evaluator: Evaluator, question: str, solutions: Sequence[str]) -> list[float | None]:
+    """A failure must not pass for a solution that is too long, whose reward is 0."""
+    try:
+        scores = score_solutions(evaluator, question, solutions)
+    except (EvaluatorFailed, Unavailable):
+        raise
+    except QuorumError as error:
+        LOG.error("%s", error)
+        raise EvaluatorFailed("it cannot score at present. The log has the details.") from error
+    if any(map(has_failed, scores)):
+        LOG.error("%s", getattr(evaluator, "note", None) or f"{evaluator.name} returned NaN.")
+        raise EvaluatorFailed("it gave no number for a solution. The log has the details.")
+    return scores
 
 
 def rerank(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
@@ -33,7 +50,7 @@ def rerank(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
 
     def rows(found: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
         for row in found:
-            models.job.check()
+            models.job.check_wanted()
             yield row
 
     options = SolverOptions.from_dict(fields)
@@ -61,7 +78,7 @@ def rerank_response(
         "confidence_kind": choice.confidence_kind,
         "abstained": chosen is None,
         "reason": choice.reason,
-        "degraded": choice.fell_back,
+        "degraded": choice.failure is not None,
         "notes": list(choice.notes),
         "strategy": choice.strategy,
         "clusters": [cluster_dict(each) for each in choice.clusters],

@@ -6,6 +6,7 @@ numbers keeps memory for every thread that ever used it.
 
 import gc
 import json
+import logging
 import os
 import signal
 import socket
@@ -18,11 +19,14 @@ from dataclasses import asdict, replace
 from functools import partial
 from typing import Any
 
-from quorum.errors import InputError, QuorumError, Unavailable
+from pydantic_core import from_json
+
+from quorum.errors import EvaluatorFailed, InputError, QuorumError, Unavailable
 from quorum.models import Completion, Evaluator, Sampler
 from quorum.models.caller import as_caller
-from quorum.models.capabilities import asked_sampler, for_request, runs_model
+from quorum.models.capabilities import asked_sampler, for_request, runs_model, score_solutions
 from quorum.models.protocols import Forwarder
+from quorum.models.score_checks import LOG
 from quorum.models.speed import DEFAULT_N, default_samples
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.selector import HasSelector
@@ -50,6 +54,7 @@ def main(connection: socket.socket, load: Callable[[], Models]) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches every process of the terminal; the server handles it
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     send = Sender(connection)
+    LOG.handlers, LOG.propagate = [ServerLog(send)], False
     try:
         worker = Worker(load(), send)
         worker.warm_up()
@@ -64,7 +69,8 @@ def main(connection: socket.socket, load: Callable[[], Models]) -> None:
     send(None, "ready", worker.description)
     with suppress(OSError):
         for line in connection.makefile("rb"):
-            worker.handle(json.loads(line))
+            worker.handle(from_json(line))
+            del line  # it may be large
     os._exit(0)
 
 
@@ -82,6 +88,17 @@ class Sender:
                 self._connection.sendall(line)
         except OSError:
             os._exit(0)  # the server is gone; don't wait for running threads
+
+
+class ServerLog(logging.Handler):
+    """Passes the failures of the evaluator on to the server's log."""
+
+    def __init__(self, send: Sender) -> None:
+        super().__init__()
+        self._send = send
+
+    def emit(self, record: logging.LogRecord) -> None:
+        self._send(None, "evaluator failed", {"error": record.getMessage()})
 
 
 class Worker:
@@ -145,7 +162,8 @@ class Worker:
         if asked is not None:
             self._try("evaluator", asked, max_tokens=4)
         if evaluator is not None and asked is None:
-            evaluator.score(_WARM_UP_QUESTION, ["2 + 3 = 5\n#### 5"])
+            with suppress(EvaluatorFailed):  # it is logged, and the evaluator may know only certain questions
+                score_solutions(evaluator, _WARM_UP_QUESTION, ["2 + 3 = 5\n#### 5"])
         if self._models.sampler is not None:
             self._default_n = default_samples(
                 self._models.sampler, prompt=self._models.prompt, params=self._models.params
@@ -190,6 +208,8 @@ class Worker:
             pass
         except Unavailable as error:
             self._send(number, "unavailable", {"error": str(error)[:2000]})
+        except EvaluatorFailed as error:
+            self._send(number, "unscored", {"detail": f"The evaluator failed: {error}"})
         except TaskRefused as error:
             self._send(number, "refused", {"detail": str(error)})
         except Exception as error:  # one job fails, the others continue

@@ -14,6 +14,7 @@ from multiprocessing.context import ForkServerContext
 from multiprocessing.process import BaseProcess
 from typing import Any
 
+from pydantic_core import to_json
 from starlette.exceptions import HTTPException
 
 from quorum.errors import InputError, QuorumError
@@ -34,7 +35,7 @@ DEFAULT_SAMPLING: dict[str, Any] = {
     "n": DEFAULT_N,
     "reasons": False,
 }
-LAST_EVENTS = ("done", "refused", "unavailable", "failed")
+LAST_EVENTS = ("done", "refused", "unavailable", "unscored", "failed")
 MODEL_SERVER_FAILS = "The model server does not answer, or its replies are broken. The log has the details."
 PROCESS_NAME = "quorum worker"
 _LOG = logging.getLogger("quorum.engine")  # logs and metrics keep their released word for a worker
@@ -112,7 +113,7 @@ class WorkerProcess:
 
     def _send(self, message: dict[str, Any]) -> None:
         if self._writer is not None:
-            self._writer.write(json.dumps(message).encode() + b"\n")
+            self._writer.write(to_json(message) + b"\n")
 
     async def _run(self) -> None:
         loop = asyncio.get_running_loop()
@@ -155,6 +156,8 @@ class WorkerProcess:
             self.has_model_server = fields["has_model_server"]
             self.is_ready, self._pause_s = True, FIRST_PAUSE_S
             _LOG.info("engine ready", extra={"fields": fields})
+        elif event == "evaluator failed":
+            _LOG.error(event, extra={"fields": fields})
         elif event == "batch":
             self._metrics.batch_requests.observe(fields["num_requests"])
             self._metrics.batch_samples.observe(fields["num_samples"])
@@ -202,7 +205,7 @@ async def next_event(events: Events, deadline: float, *, wait_s: float | None = 
 
     Raises:
         TimeLimit: the deadline has passed, or the server shuts down.
-        HTTPException: 422 the models cannot do this, 503 the process died or the model server fails.
+        HTTPException: 422 the models cannot do this, 503 the process died or a model fails.
         QuorumError: the job failed.
     """
     left_s = max(0.0, deadline - time.monotonic())
@@ -220,6 +223,8 @@ async def next_event(events: Events, deadline: float, *, wait_s: float | None = 
         raise QuorumError(fields["error"])
     if event == "unavailable":
         raise retry_later(503, MODEL_SERVER_FAILS, 5)
+    if event == "unscored":
+        raise retry_later(503, fields["detail"], 5)
     if event == "shutdown":
         raise ShuttingDown
     if event == "lost":

@@ -14,6 +14,7 @@ from quorum.errors import QuorumError
 from quorum.terminal import Progress, say
 
 REPOSITORY = "HuggingFaceTB/SmolLM3-3B"
+REVISIONS = ("fcdab600285a1a9288ed2b08a38e2499bb9cca79", "main")  # a mirror may have only the second
 NAME = REPOSITORY.partition("/")[2]
 FILES = {  # with their SHA-256
     "config.json": "c72b1031274ff4626e434d0019e88e95a767460135db9ee492eb80652b786af1",
@@ -109,12 +110,14 @@ def _download(folder: Path, check_memory: Callable[[int], object]) -> None:
 def _described(name: str) -> HubFile:
     from huggingface_hub import get_hf_file_metadata, hf_hub_url
 
-    url = hf_hub_url(REPOSITORY, name)
-    try:
-        metadata = get_hf_file_metadata(url, timeout=10)
-    except Exception as error:  # the type depends on the HTTP library
-        raise _unreachable(error) from error
-    return HubFile(name, url, metadata.size or 0, metadata.etag or "")
+    for revision in REVISIONS:
+        url = hf_hub_url(REPOSITORY, name, revision=revision)
+        try:
+            metadata = get_hf_file_metadata(url, timeout=10)
+            return HubFile(name, url, metadata.size or 0, metadata.etag or "")
+        except Exception as error:  # the type depends on the HTTP library
+            failure = error
+    raise _unreachable(failure) from failure
 
 
 def _fetch(file: HubFile, folder: Path, progress: Progress) -> None:

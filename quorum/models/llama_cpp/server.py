@@ -4,9 +4,11 @@ So it ends with its parent, however the parent ends. Run as a module, this file 
 """
 
 import json
+import mmap
 import os
 import secrets
 import shutil
+import struct
 import subprocess
 import sys
 import tempfile
@@ -17,6 +19,7 @@ from typing import Any
 
 from quorum.errors import QuorumError
 from quorum.models.llama_cpp.cache_budget import CacheBudget
+from quorum.models.template_date import DAY, with_date
 from quorum.runs.pool import num_workers
 
 NUM_SLOTS = 8  # samples at a time
@@ -82,6 +85,17 @@ def _end(process: "subprocess.Popen[bytes]") -> None:
         process.kill()
 
 
+def _chat_template(path: str) -> str:
+    """The template in a GGUF file; empty if it has none. The gguf package takes seconds to get past the vocabulary."""
+    key = b"tokenizer.chat_template"
+    with open(path, "rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
+        if (place := content.find(key)) < 0:
+            return ""
+        content.seek(place + len(key))
+        _, length = struct.unpack("<IQ", content.read(12))  # the value's type, and its bytes
+        return content.read(length).decode()
+
+
 def _serve(settings: dict[str, Any]) -> None:
     import psutil
     import xllamacpp
@@ -91,6 +105,7 @@ def _serve(settings: dict[str, Any]) -> None:
     params = xllamacpp.CommonParams()
     params.model.path, params.port, params.api_keys = settings["model"], settings["port"], [settings["key"]]
     params.n_ctx, params.n_parallel, params.kv_unified = settings["context"], NUM_SLOTS, True
+    params.chat_template = with_date(_chat_template(settings["model"]), DAY)
     params.default_template_kwargs = {"enable_thinking": "false"}
     params.cache_ram_mib, params.cache_idle_slots = 0, False  # by default, it keeps 8 GiB of old prompts
     params.load_mode = (

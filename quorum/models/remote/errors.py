@@ -99,7 +99,7 @@ UNSUPPORTED = re.compile(
 _ROLES = re.compile(r"system (role|message)|roles? must|only user(,| and) assistant", re.IGNORECASE)
 TOO_LONG = re.compile(
     r"context (length|size|window)|(model|prompt) length|max_model_len|max_(completion_)?tokens"
-    r"|(output|completion) tokens|too (long|many tokens)|input length",
+    r"|(output|completion) tokens|too (long|many tokens)|input length|prompt has [\d,]+ tokens",
     re.IGNORECASE,
 )
 _CONTEXT_SIZE = re.compile(r"context length (?:of|is) (\d+)")

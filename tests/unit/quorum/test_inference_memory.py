@@ -10,7 +10,7 @@ import torch
 from transformers import AutoConfig, AutoModelForSequenceClassification
 
 from quorum.cli import main
-from quorum.evaluator.reward_models import local as reward_models
+from quorum.evaluator.reward_models import pytorch as reward_models
 from quorum.loading.by_name import load_evaluator, scoring_precision
 from quorum.loading.serving import NamedModels
 from quorum.models import loading

@@ -148,7 +148,7 @@ def test_resumes_after_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPat
         shards: list[int] = []
 
         def full(handle: int) -> None:
-            if shards and not os.path.isdir(f"/proc/self/fd/{handle}"):
+            if shards and not os.path.isdir(handle):
                 raise OSError(errno.ENOSPC, "No space left on device")
             sync(handle)
 

@@ -1,0 +1,61 @@
+"""The real llama.cpp with a tiny random model. End-to-end tests download one, and score with an adapter."""
+
+import json
+from types import SimpleNamespace
+
+import pytest
+import torch
+
+from quorum.errors import QuorumError
+from quorum.models import Request, SamplingParams, llama_engine
+from quorum.models.llama_cpp import model_file, processor
+from quorum.models.llama_cpp.client import LlamaClient
+from quorum.models.llama_cpp.convert import write_gguf
+from quorum.models.llama_cpp.server import LlamaServer
+from quorum.models.remote.event_loop import run
+from tests.tiny_models import CHAT_TEMPLATE, tiny_model, tiny_tokenizer
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    folder, tokenizer = tmp_path_factory.mktemp("tiny"), tiny_tokenizer()
+    tokenizer.chat_template = "{{ strftime_now('%d %B %Y') }}" + CHAT_TEMPLATE
+    tokenizer.save_pretrained(folder)
+    tiny_model(hidden_size=64, intermediate_size=64).to(torch.bfloat16).save_pretrained(folder)
+    config = json.loads((folder / "config.json").read_text())
+    (folder / "config.json").write_text(json.dumps(config | {"rope_theta": 10_000.0, "bos_token_id": 0}))
+    write_gguf(folder, path := tmp_path_factory.mktemp("converted") / "tiny.gguf")
+    server = LlamaServer(path, context=2048)
+    server.start()
+    with server._process:
+        yield server
+
+
+def test_samples(server, monkeypatch):
+    monkeypatch.setattr(llama_engine, "_server", lambda: server)
+    params = SamplingParams(max_tokens=4, extra_body={"grammar": "root ::= [0-9]{20}"})  # random bytes are no UTF-8
+    drawn = list(llama_engine.LlamaEngine(chat=False).sample([Request("2 + 3 =", (0, 1))], params))
+    assert sorted((c.sample, c.finish_reason, len(c.text)) for c in drawn) == [(0, "length", 4), (1, "length", 4)]
+
+
+def test_prompts_have_the_date_that_the_verifier_was_trained_with(server):
+    prompt = run(LlamaClient(server)._prompt({"messages": [{"role": "user", "content": "Hello"}]}))
+    assert prompt.startswith("01 January 2026<|user|>\nHello")
+
+
+@pytest.mark.parametrize("known", [model_file.REVISIONS, ("main",)])
+def test_downloads_the_pinned_revision_unless_a_mirror_lacks_it(known, monkeypatch):
+    files = dict.fromkeys(known, SimpleNamespace(size=1, etag="a"))
+    monkeypatch.setattr("huggingface_hub.get_hf_file_metadata", lambda url, **_: files[url.split("/")[-2]])
+    assert model_file._described("config.json").url.endswith(f"/{known[0]}/config.json")
+
+
+def test_without_avx2_only_a_build_that_crashes_is_refused(tmp_path, monkeypatch):
+    (tmp_path / "cpuinfo").write_text("flags: sse4_2 avx")
+    monkeypatch.chdir(tmp_path)  # for a core dump
+    monkeypatch.setattr("platform.machine", lambda: "x86_64")
+    monkeypatch.setattr(processor, "CPU_INFO", tmp_path / "cpuinfo")
+    processor.check_processor.__wrapped__()
+    monkeypatch.setattr(processor, "PROBE", "import signal; signal.raise_signal(signal.SIGILL)")
+    with pytest.raises(QuorumError, match="needs a processor with AVX2"):
+        processor.check_processor.__wrapped__()
