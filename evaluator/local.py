@@ -6,6 +6,7 @@ from typing import NamedTuple, Self
 
 from quorum.answers.extract import without_thinking
 from quorum.arithmetic.claims import false_calculations
+from quorum.evaluator.shown_work import Effort, effort, without_remarks
 from quorum.evaluator.verdict import score_of
 from quorum.models.prompts import LABELS
 from quorum.models.protocols import ReplyScorer
@@ -30,11 +31,19 @@ RAW = Weights(0.0, 1.0, 0.0)
 # `python -m lab.studies.local_verifier` fits the weights and compares thresholds, on validation problems.
 DEFAULT_WEIGHTS = Weights(6.39, 0.91, -4.38)
 MIN_SCORE = 0.3
+# The verifier learned only from worked solutions, and approves a text in which it finds no mistake.
+MAX_SCORES: dict[Effort, float] = {"no answer": 0.05, "bare answer": 0.5, "worked": 1.0}
+
+
+def local_score(problem: str, text: str, logit: float, weights: Weights) -> float:
+    """The score of a text that got this verdict. Texts without work keep their order among themselves."""
+    score = weights.score(logit, bool(false_calculations(text)))
+    return score if weights == RAW else score * MAX_SCORES[effort(text, problem)]
 
 
 @dataclass
 class LocalEvaluator:
-    """Scores solutions without their reasoning, one after another."""
+    """Scores solutions without their reasoning and their remarks, one after another."""
 
     engine: ReplyScorer
     weights: Weights = DEFAULT_WEIGHTS
@@ -50,11 +59,11 @@ class LocalEvaluator:
         return replace(self)
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
-        texts = {solution: without_thinking(solution) for solution in solutions}
+        texts = {solution: without_remarks(without_thinking(solution)) for solution in solutions}
         verdicts, scores = verdict_logits(self.engine, problem, list(texts.values())), {}
         for (solution, text), (logit, num_tokens) in zip(texts.items(), verdicts, strict=True):
             self.num_tokens += num_tokens
-            scores[solution] = None if logit is None else self.weights.score(logit, bool(false_calculations(text)))
+            scores[solution] = None if logit is None else local_score(problem, text, logit, self.weights)
         return [scores[solution] for solution in solutions]
 
 

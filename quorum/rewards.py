@@ -5,7 +5,7 @@ signals and no processes, so every function works in threads, worker processes a
 """
 
 import logging
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from typing import Any
 
@@ -15,6 +15,7 @@ from quorum.errors import InputError
 
 # Where data sets keep the expected answer; the first one that has a value is used.
 EXPECTED = ("answer", "expected_answer", "solution", "ground_truth", "gold", "target", "reference")
+QUESTION = ("question", "problem", "raw_problem", "query")
 
 _log = logging.getLogger(__name__)
 
@@ -47,10 +48,12 @@ def correct(completions: Sequence[Any], **columns: Any) -> list[float | None]:
 def compute_score(data_source: Any, solution_str: str, ground_truth: Any, extra_info: Any = None, **_: Any) -> float:
     """Reward one solution, for verl: `reward.custom_reward_function.path=pkg://quorum.rewards`.
 
-    verl passes no prompt. If yours ends in `<think>`, put it into the data set's `extra_info` as `prompt`.
+    verl passes no prompt, so the question comes from `extra_info`: its `question`, `problem` or `prompt`. Without one,
+    a copy of the question's formula is rewarded. If your prompt ends in `<think>`, put it there as `prompt`.
     """
-    prompt = extra_info.get("prompt") if isinstance(extra_info, dict) else None
-    return _reward(solution_str, _expected([ground_truth]), prompt)
+    info = extra_info if isinstance(extra_info, Mapping) else {}
+    question = next((info[name] for name in QUESTION if isinstance(info.get(name), str) and info[name]), None)
+    return _reward(solution_str, _expected([ground_truth]), info.get("prompt"), question)
 
 
 async def correct_answer(
@@ -82,13 +85,14 @@ def _warn_of_missing_answer() -> None:
     _log.warning("A problem has no expected answer, so none of its completions is rewarded. Check the data set.")
 
 
-def _reward(completion: Any, expected: str | None, prompt: Any = None) -> float:
+def _reward(completion: Any, expected: str | None, prompt: Any = None, question: str | None = None) -> float:
     """1.0 or 0.0. An unforeseen error is logged and counts as wrong, since it must not end a training run."""
     try:
         text = _text(completion)
         if text and _opens_reasoning(prompt) and not split_thinking(text, is_open=True)[1]:
             return 0.0
-        return float(expected is not None and grade(text, expected=expected, problem=_text(prompt, role="user")))
+        problem = question or _text(prompt, role="user")
+        return float(expected is not None and grade(text, expected=expected, problem=problem))
     except Exception:
         _log.exception("Graded as wrong, because grading failed: %.200r", completion)
         return 0.0

@@ -42,7 +42,7 @@ class CandidateSet:
     @cached_property
     def clusters(self) -> tuple[Cluster, ...]:
         """Sorted by their lowest sample."""
-        return tuple(build_clusters(self.candidates, self.labels))
+        return tuple(build_clusters(self.candidates, self.labels, problem=self.problem))
 
     def with_scores(self, scores: Mapping[int, float | None]) -> "CandidateSet":
         """The same set with new scores for some candidates, by sample index."""

@@ -202,7 +202,7 @@ def _winner(ranking: Ranking, clusters: Sequence[Cluster]) -> Candidate | None:
     if not ranking.answers:
         return None
     cluster = clusters[ranking.answers[0].label]
-    return next((c for c in cluster.candidates if c.sample == ranking.sample), None) or cluster.best
+    return next((c for c in cluster.representatives if c.sample == ranking.sample), None) or cluster.best
 
 
 def _risk(ranking: Ranking) -> float | None:

@@ -7,8 +7,11 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
+from quorum.answers.comparing.copies import leaves_work_undone
 from quorum.errors import InputError
 from quorum.types import Candidate
+
+MAX_COMPARED = 4  # spellings of an answer against which the others are checked for copies
 
 
 @dataclass(frozen=True)
@@ -18,10 +21,12 @@ class Cluster:
     Attributes:
         candidates: at least one, sorted by sample index.
         confidence: a selector's confidence in the answer; None before it has ranked them.
+        problem: the question, if known.
     """
 
     candidates: tuple[Candidate, ...]
     confidence: float | None = field(default=None, compare=False)
+    problem: str = field(default="", compare=False, repr=False)
 
     def __len__(self) -> int:
         return len(self.candidates)
@@ -31,8 +36,16 @@ class Cluster:
 
     @property
     def answer(self) -> str | None:
-        """The answer as written by the lowest sample."""
-        return self.candidates[0].answer
+        """The answer as written by the lowest sample that can stand for the cluster."""
+        return self.representatives[0].answer
+
+    @cached_property
+    def representatives(self) -> tuple[Candidate, ...]:
+        """The candidates that can stand for the cluster: not those that only hand the question back, unless all do."""
+        answers = sorted(dict.fromkeys(c.answer or "" for c in self.candidates), key=len)
+        others = [*answers[: MAX_COMPARED - 1], answers[-1]] if len(answers) > 1 else []
+        copies = {a for a in answers if any(leaves_work_undone(a, self.problem, other) for other in others)}
+        return tuple(c for c in self.candidates if c.answer not in copies) or self.candidates
 
     @property
     def first_sample(self) -> int:
@@ -64,8 +77,9 @@ class Cluster:
 
     @property
     def best(self) -> Candidate:
-        """The best-scored candidate. Ties, and clusters without scores: the lowest sample."""
-        return max(self.candidates, key=lambda c: -1.0 if c.score is None or math.isnan(c.score) else c.score)
+        """The best-scored representative. Ties: the most frequent structured reply, then the lowest sample."""
+        counts = Counter(c.generation for c in self.candidates if c.is_literal)
+        return max(self.representatives, key=lambda c: (c.score if is_scored(c) else -1.0, counts[c.generation]))
 
 
 def is_scored(candidate: Candidate) -> bool:
@@ -73,7 +87,9 @@ def is_scored(candidate: Candidate) -> bool:
     return candidate.score is not None and not math.isnan(candidate.score)
 
 
-def build_clusters(candidates: Sequence[Candidate], labels: Sequence[int | None]) -> list[Cluster]:
+def build_clusters(
+    candidates: Sequence[Candidate], labels: Sequence[int | None], *, problem: str = ""
+) -> list[Cluster]:
     """Group the candidates of one problem by their cluster numbers.
 
     Args:
@@ -95,7 +111,7 @@ def build_clusters(candidates: Sequence[Candidate], labels: Sequence[int | None]
             if score is not None and not math.isnan(score) and not 0.0 <= score <= 1.0:
                 raise InputError(f"scores must be in [0, 1]; sample {candidate.sample} has {score}")
             groups.setdefault(label, []).append(candidate)
-    return [Cluster(tuple(group)) for group in groups.values()]
+    return [Cluster(tuple(group), problem=problem) for group in groups.values()]
 
 
 Order = Callable[[int], int]  # maps a sample's index to its place; the first place wins a tie

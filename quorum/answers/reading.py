@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 
 from quorum.answers.comparing.asked import as_asked
 from quorum.answers.comparing.choices import has_choices
+from quorum.answers.finding.boxes import is_empty_box
 from quorum.answers.finding.endings import Ending, end_of_solution, ending, is_broken
 from quorum.answers.finding.forms import Form, all_parts, asked_form, form_of, in_form
 from quorum.answers.finding.marks import MAX_SOLUTION, find_answer, guess, last_firm
@@ -90,7 +91,7 @@ def read_sample(
         as_written: keep the answer as the text has it, for a caller that applies `as_asked` later.
     """
     text, ends_with_output = without_calls(without_prompt(text))
-    if problem and (reply := after_instruction(text, problem.strip())) and _is_hidden(reply, text):
+    if problem and (reply := after_instruction(text, problem.strip())) is not None:
         text = reply
     start, end = solution_span(text)
     sample = _Sample(
@@ -109,11 +110,6 @@ def read_sample(
     if reasoning and not text.strip():
         return sample.unfinished(reasoning)
     return sample.read(is_cut_off=is_cut_off, last_number=last_number)
-
-
-def _is_hidden(reply: str, text: str) -> bool:
-    """Whether a reply states an answer, but the echoed instruction before it would pass for the whole solution."""
-    return end_of_solution(text, 1) <= len(text) - len(reply) and find_answer(reply).statement is not None
 
 
 def settle(readings: Sequence[Reading]) -> list[Reading]:
@@ -236,4 +232,6 @@ class _Sample:
         return bool(self.closed) and len(summary) >= _MIN_OPEN and not summary.endswith((".", "。", "!"))
 
     def _asked(self, answer: str | None) -> str | None:
-        return answer if answer is None or self.problem is None or self.as_written else as_asked(answer, self.problem)
+        if answer is None or is_empty_box(answer):
+            return None
+        return answer if self.problem is None or self.as_written else as_asked(answer, self.problem)

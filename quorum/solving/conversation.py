@@ -8,8 +8,17 @@ from typing import Any
 from quorum.answers import Reading, extract_answer
 from quorum.answers.comparing.keys import canonical
 from quorum.answers.policy import Policy
+from quorum.answers.reading import read_sample
 from quorum.models import Completion
-from quorum.solving.conclusions import answer_field, fields_in, parse_json, short_fields, spelled
+from quorum.solving.conclusions import (
+    answer_field,
+    fields_in,
+    is_code,
+    parse_json,
+    short_fields,
+    spelled,
+    without_explanations,
+)
 from quorum.types import Candidate
 
 NO_CALL = "no tool call"  # the vote of a reply in words without a final answer, against those that call a tool
@@ -41,6 +50,7 @@ class ChatVote:
         self._chat, self._readings, self._policy = chat, readings, policy
         self._spellings: dict[str, Any] = {}  # the first of all equivalent values, by their key
         self._tools: dict[int, tuple[str, ...]] = {}  # that each whole reply calls
+        self._gists: dict[str | None, str] = {}  # the short fields of votes without an answer field
         self._in_words: set[int] = set()  # whole replies without an answer
 
     def with_vote(self, candidate: Candidate, completion: Completion) -> Candidate:
@@ -58,24 +68,36 @@ class ChatVote:
 
     def settled(self, candidates: Sequence[Candidate]) -> list[Candidate]:
         """The votes once all replies are there."""
-        if not any(self._tools.values()):
-            return self._without_strays(candidates)
-        return self._by_tools_first([_voting(c, NO_CALL) if c.sample in self._in_words else c for c in candidates])
+        if any(self._tools.values()):
+            candidates = [_voting(c, NO_CALL) if c.sample in self._in_words else c for c in candidates]
+            candidates = _largest_group_first(candidates, self._tools)
+        else:
+            candidates = self._without_strays(candidates)
+        gists = {c.sample: self._gists.get(c.answer, c.answer) for c in candidates if c.answer is not None}
+        is_split = len(set(gists.values())) < len({c.answer for c in candidates} - {None})
+        return _largest_group_first(candidates, gists) if is_split else candidates
 
     def _structured(self, candidate: Candidate, completion: Completion) -> Candidate:
         if not completion.tool_calls:
             return _voting(candidate, self._conclusion(parse_json(completion.text)))
         calls = [(call.name, parse_json(call.arguments.strip() or "{}")) for call in completion.tool_calls]
         vote = "; ".join(sorted(f"{name}({self._conclusion(value) or spelled(value)})" for name, value in calls))
+        if not any(answer_field(value) for _, value in calls):
+            self._gists[vote] = "; ".join(sorted(f"{name}({spelled(short_fields(value))})" for name, value in calls))
         text = completion.text or "; ".join(sorted(f"{name}({spelled(value)})" for name, value in calls))
         return replace(_voting(candidate, vote), generation=text)  # for the evaluator and the history
 
     def _written(self, candidate: Candidate) -> Candidate:
+        is_marked = candidate.answer is not None and self._readings[candidate.sample].is_marked
         if fields := fields_in(candidate.generation):
-            if (found := answer_field(fields)) is None or not isinstance(found[1], str | int | float):
+            if (found := answer_field(fields)) is None and (marked := _marked_answer(fields)) is not None:
+                found = "", marked
+            if found is None or not isinstance(found[1], str | int | float) or is_code(found[1]):
                 return _voting(candidate, self._conclusion(fields))
             reading = self._readings[candidate.sample] = Reading(_answer(found[1]), is_marked=True)
             return replace(candidate, answer=reading.answer)
+        if candidate.answer is not None and not is_marked and (code := _code_with_last_number(candidate.generation)):
+            return _voting(candidate, code)
         if candidate.answer is not None:
             return candidate
         self._in_words.add(candidate.sample)
@@ -85,12 +107,14 @@ class ChatVote:
         return _voting(candidate, self._spellings.setdefault("reply:" + text.casefold().strip(" .!*\"'`"), text))
 
     def _conclusion(self, value: Any) -> str | None:
-        """The answer field, or else the short fields. None if the answer is empty."""
+        """The answer field, or else all but explanations. None if the answer is empty."""
         if (found := answer_field(value)) is None:
-            return spelled(short_fields(value))
+            vote = spelled(without_explanations(value))
+            self._gists[vote] = spelled(short_fields(value) or value)
+            return vote
         name, given = found
-        if not isinstance(given, str | int | float):
-            return spelled({name: short_fields(given)})
+        if not isinstance(given, str | int | float) or is_code(given):
+            return spelled({name: without_explanations(given)})
         if (answer := _answer(given)) is None:
             return None
         return spelled(self._spellings.setdefault(canonical(answer, self._policy).key, {name: given}))
@@ -107,14 +131,28 @@ class ChatVote:
 
         return list(map(settled, candidates))
 
-    def _by_tools_first(self, candidates: Sequence[Candidate]) -> list[Candidate]:
-        """Replies that call other tools than most do, or none, lose their votes if they could win."""
-        sizes = Counter(self._tools.values())
-        leading = {sample for sample, tools in self._tools.items() if sizes[tools] == max(sizes.values())}
-        votes = Counter(c.answer for c in candidates if c.sample in leading)
-        if max(votes.values()) > sum(c.answer is not None and c.sample not in leading for c in candidates):
-            return list(candidates)
-        return [c if c.sample in leading else _voting(c, None) for c in candidates]
+
+def _largest_group_first(candidates: Sequence[Candidate], groups: Mapping[int, object]) -> list[Candidate]:
+    """Replies outside the largest group lose their votes if they could win, such as those that call another tool."""
+    sizes = Counter(groups.values())
+    leading = {sample for sample, group in groups.items() if sizes[group] == max(sizes.values())}
+    votes = Counter(c.answer for c in candidates if c.sample in leading)
+    if max(votes.values()) > sum(c.answer is not None and c.sample not in leading for c in candidates):
+        return list(candidates)
+    return [c if c.sample in leading else _voting(c, None) for c in candidates]
+
+
+def _marked_answer(fields: Mapping[str, Any]) -> str | None:
+    """The last answer that any field marks."""
+    texts = (text for text in reversed(list(fields.values())) if isinstance(text, str))
+    readings = (read_sample(text, finish_reason="stop") for text in texts if "\\boxed" in text or not is_code(text))
+    return next((reading.answer for reading in readings if reading.is_marked), None)
+
+
+def _code_with_last_number(text: str) -> str | None:
+    """The blocks of code in a reply, unless a number follows them. A number in code is no answer."""
+    parts = text.split("```")
+    return None if any(map(str.isdigit, parts[-1])) else "\n".join(parts[1::2]).strip() or None
 
 
 def _voting(candidate: Candidate, vote: str | None) -> Candidate:

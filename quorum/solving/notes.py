@@ -36,7 +36,7 @@ def choice_notes(choice: Choice, *, has_evaluator: bool) -> list[str]:
 
 def check_notes(choice: Choice, min_score: float, *, runs_code: bool) -> list[str]:
     """Warn of a false calculation, or that no solution reached `min_score`."""
-    if not min_score or choice.given is None or choice.given.is_literal:
+    if not min_score or choice.given is None or choice.given.answer is None or choice.given.is_literal:
         return []
     false = false_calculations(choice.given.generation)[:1]
     notes = [f"The chosen solution has a false calculation: {text}" for text in false]

@@ -199,7 +199,9 @@ class OnlineVote:
         labels = answer_labels(self._question, self._counted, self._policy)
         for candidate, label in zip(candidates, labels[-len(candidates) :], strict=True):
             sample = candidate.sample
-            has_failed = (score := scores.get(sample)) is not None and score < self._min_score
+            has_failed = (
+                (score := scores.get(sample)) is not None and score < self._min_score and not candidate.is_literal
+            )
             self.monitor.add(sample, None if has_failed else label, score, pending=sample not in scores)
             self.samples.add(sample)
         if (race := self.monitor.race) is not None:

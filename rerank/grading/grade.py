@@ -7,6 +7,7 @@ from functools import cached_property, partial
 from typing import TypeVar
 
 from quorum.answers import Grouping, as_asked, group
+from quorum.answers.comparing.copies import COPY
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, NeedsOption
 from quorum.programs.solutions import with_language
@@ -49,7 +50,9 @@ def group_answers(problem: tuple[str, tuple[str | None, ...], str | None], *, po
     if labels == graded.labels:
         return graded
     grades = tuple(label is not None and label == graded.correct for label in graded.labels)
-    return Grouping(labels, next(iter(_correct_by_given_grades(labels, grades)[0]), None), graded.num_unknown, grades)
+    # A copy from the question is wrong, but its cluster is shown with a finished answer if it has one.
+    shown = [None if to_grade.get(answer) == COPY else grade for answer, grade in zip(answers, grades, strict=True)]
+    return Grouping(labels, next(iter(_correct_by_given_grades(labels, shown)[0]), None), graded.num_unknown, grades)
 
 
 Value = TypeVar("Value")
@@ -150,7 +153,7 @@ class GradedProblem:
     @cached_property
     def clusters(self) -> tuple[Cluster, ...]:
         """The clusters, sorted by their lowest sample."""
-        return tuple(build_clusters(self.candidates, self.labels))
+        return tuple(build_clusters(self.candidates, self.labels, problem=self.problem.text))
 
     @cached_property
     def label_of(self) -> Mapping[int, int | None]:
@@ -355,6 +358,7 @@ def _grade(
         s: label is not None and (label == correct or label in accepted)
         for s, label in zip(order, grouping.labels, strict=True)
     }
+    is_correct |= {s: bool(grade) for s, grade in zip(order, grades, strict=True)} if grouping.grades else {}
     num_votes = len(order) - (problem.greedy is not None)  # the greedy sample is the last one
     labels = grouping.labels[:num_votes]
     graded = GradedProblem(

@@ -2,13 +2,13 @@
 
 import re
 import shlex
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal
 
 from quorum.reranking.display.markup import code
 from quorum.reranking.display.numbers import counted
-from quorum.reranking.grading.grade import Graded
+from quorum.reranking.grading.grade import Graded, GradedProblem
 from quorum.samples.detection.evidence import MIN_AGREEMENT, MIN_KAPPA
 from quorum.samples.detection.plain_tables import CONFIRMED
 from quorum.samples.rows import ReadCounts, ReadOptions, Row
@@ -18,6 +18,8 @@ ENDING, MAX_ANSWER = 70, 30  # characters
 MIN_RARER_GRADE = 3  # samples; with fewer, grades agree by luck
 MAX_UNREAD = 8  # columns that are listed
 MIN_ACCURACY = 0.02  # below it, the file may have been misread
+MIN_LIKE_GRADES = 0.9  # another tool's grader disagrees with ours now and then
+_NO_SCORE = re.compile(r"\.(?:acc\w*|\w*(?:correct|match|prediction|explanation|name|_id))$|metadata", re.IGNORECASE)
 _SCORE_NAME = re.compile(r"score|reward|verifier|confidence|(?<![a-z])[po]?rm(?![a-z])", re.IGNORECASE)
 ROLES = {
     "generation": "solutions",
@@ -60,7 +62,8 @@ class InputSummary:
             file's own grades agree with Quorum's; otherwise "guessed".
         tools: the importers of the files that are not plain tables.
         columns: field -> column, of the first plain table. `num_layouts` tells if others differ.
-        unread_columns: its other columns, or else the first row's other fields with numbers.
+        unread_columns: its other columns, or else the first row's other fields with numbers. Rewards that repeat the
+            grades are left out, since reranking by them would cheat.
         num_grades, num_equal_grades: samples that the file grades, and those that Quorum grades alike.
         num_records, num_samples: in the files. A record is a line or row, and may hold several samples.
         records_left_out, samples_left_out: reason -> number.
@@ -166,7 +169,11 @@ def summarise_input(graded: Graded, counts: ReadCounts, options: ReadOptions, en
         status=status,
         tools=tuple(dict.fromkeys(name for name in counts.importers.values() if name not in ("table", "lists"))),
         columns=shown,
-        unread_columns=tuple(counts.unread_columns or endings.numeric_fields),
+        unread_columns=tuple(
+            name
+            for name in counts.unread_columns or endings.numeric_fields
+            if not (_SCORE_NAME.search(name) and repeats_grades(graded.problems, name))
+        ),
         num_layouts=len(layouts),
         num_grades=graded.num_claims,
         num_equal_grades=graded.num_claims - graded.num_disagreements,
@@ -180,9 +187,22 @@ def summarise_input(graded: Graded, counts: ReadCounts, options: ReadOptions, en
     )
 
 
+def repeats_grades(problems: Sequence[GradedProblem], column: str | None = None) -> bool:
+    """Whether the scores, or the numbers in a column, are 1 for nearly all right samples and 0 or -1 for the others."""
+    pairs = [
+        (value, is_right)
+        for problem in problems
+        for c, is_right in zip(problem.candidates, problem.is_right, strict=True)
+        if (value := c.score if column is None else c.columns.get(column)) is not None
+    ]
+    num_equal = sum((value == 1) == is_right for value, is_right in pairs)
+    return all(value in (-1, 0, 1) for value, _ in pairs) and num_equal > MIN_LIKE_GRADES * len(pairs)
+
+
 def score_advice(summary: InputSummary) -> str | None:
     """Suggest `--score` for the first unread column that is named like a score."""
-    if (name := next(filter(_SCORE_NAME.search, summary.unread_columns), None)) is None:
+    names = (name for name in summary.unread_columns if _SCORE_NAME.search(name) and not _NO_SCORE.search(name))
+    if (name := next(names, None)) is None:
         return None
     option = code(f"--score {shlex.quote(name)}", 200)
     return f"No column was read as scores. If {code(name)} holds a verifier's scores, add {option}."

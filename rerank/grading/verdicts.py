@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.answers import Grade, as_asked, extract_answer, grade, is_settled
+from quorum.answers.comparing.copies import COPY
 from quorum.answers.finding.thinking import without_thinking
 from quorum.answers.policy import Policy
 from quorum.errors import InputError
@@ -105,7 +106,9 @@ def _graded(
             why = _why(
                 row, asked, wanted, policy, is_correct=is_correct, is_read=is_read, is_cut_off=candidate.is_cut_off
             )
-            if (
+            if asked == COPY:
+                why = "it repeats the question, and leaves the work undone"
+            elif (
                 judge is not None
                 and asked is not None
                 and not is_settled(candidate=asked, expected=wanted, policy=policy)

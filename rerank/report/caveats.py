@@ -7,6 +7,7 @@ from quorum.reranking.clusters import is_scored
 from quorum.reranking.display.numbers import counted
 from quorum.reranking.estimators.estimates import estimate
 from quorum.reranking.grading.grade import Graded, GradedProblem
+from quorum.reranking.grading.summary import repeats_grades
 
 
 def caveats(graded: Graded, n: int) -> list[str]:
@@ -43,6 +44,11 @@ def caveats(graded: Graded, n: int) -> list[str]:
         warnings.append(
             f"All {graded.num_nan_scores:,} scores are NaN, so reranking is not measured. Whatever computed them "
             "failed."
+        )
+    if graded.has_scores and repeats_grades(problems):
+        warnings.append(
+            "The scores are all 0 or 1, and nearly always equal the grades. If they were computed from the expected "
+            "answers, every gain of reranking here is an illusion."
         )
     if graded.has_scores and graded.num_missing_scores:
         warnings.append(

@@ -5,7 +5,7 @@ Start with `solve.py`.
 
 from typing import Annotated, Any
 
-from pydantic import AfterValidator, AliasChoices, BaseModel, ConfigDict, Field, StringConstraints
+from pydantic import AfterValidator, AliasChoices, BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
 from quorum.errors import InputError
 from quorum.reranking.scoring_rules import ScoringName
@@ -22,6 +22,7 @@ MAX_SEED = 2**53 - 1  # the largest integer that every JSON parser reads exactly
 MAX_CANDIDATES = 1_024
 MAX_TEXT = 200_000  # about 64,000 tokens
 MAX_COLUMNS = 32
+MAX_UNKNOWN_FIELDS = 8
 MAX_ANSWER = 2_000
 
 
@@ -29,6 +30,15 @@ class Body(BaseModel):
     """Base class of request bodies: strict types, no unknown fields, no NaN."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, strict=True, allow_inf_nan=False)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _limit_unknown_fields(cls, fields: Any) -> Any:
+        """The error for an unknown field takes a hundred times its size."""
+        is_checked = isinstance(fields, dict) and cls.model_config["extra"] == "forbid"
+        if is_checked and len(fields) > len(cls.model_fields) + MAX_UNKNOWN_FIELDS:
+            raise ValueError("Too many unknown fields.")
+        return fields
 
 
 def _check_strategy(name: str) -> str:

@@ -44,7 +44,7 @@ def explain(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     question = formulas.segments(fields["question"]) if fields["question"] else []
     candidates = [Candidate(c["sample"], c["answer"], c["score"]) for c in fields["candidates"]]
     numbers = [c["cluster"] for c in fields["candidates"]]
-    clusters = build_clusters(candidates, numbers)
+    clusters = build_clusters(candidates, numbers, problem=fields["question"])
     number_of = {c.sample: number for c, number in zip(candidates, numbers, strict=True)}
     groups, texts = [], []
     for cluster in clusters:

@@ -11,6 +11,7 @@ import numpy as np
 
 from lab.studies.local_verifier.record import recorded_rows, recorded_sets, right_and_wrong, trained_rows
 from lab.studies.local_verifier.scores import auroc, fit, logit_of, scored
+from lab.studies.local_verifier.shipped import SHIPPED
 from lab.studies.local_verifier.training_set import NUM_OWN_ROWS, validation_rows
 from lab.studies.results import estimates
 from quorum.evaluator.local import DEFAULT_WEIGHTS, MIN_SCORE
@@ -22,7 +23,6 @@ from quorum.reranking.stopping.race import Race
 from quorum.reranking.strategies import VOTE
 from quorum.samples import Row
 
-SHIPPED = "margin"
 NUM_AT_ONCE = 2
 PARTS = {
     "verdict alone": DEFAULT_WEIGHTS._replace(false_calculation=0.0),

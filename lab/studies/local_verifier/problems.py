@@ -33,7 +33,7 @@ class _Named(BaseModel):
 
 def problems(name: str, split: str) -> Iterator[ProblemRow]:
     """Those of `gsm8k` or `math`."""
-    rows = _shuffled(name, split)
+    rows = shuffled(name, split)
     usable = filter(None, map(with_larger_numbers, rows)) if name == "gsm8k" else filter(_is_hard_text, rows)
     return itertools.islice(usable, NUM_PROBLEMS)
 
@@ -41,10 +41,10 @@ def problems(name: str, split: str) -> Iterator[ProblemRow]:
 def originals(name: str, split: str) -> list[ProblemRow]:
     """The same problems as they were published."""
     ids = {row.id for row in problems(name, split)}
-    return [row for row in _shuffled(name, split) if row.id in ids]
+    return [row for row in shuffled(name, split) if row.id in ids]
 
 
-def _shuffled(name: str, split: str) -> Iterator[ProblemRow]:
+def shuffled(name: str, split: str) -> Iterator[ProblemRow]:
     return read_problems([with_problem_files(_Named(problems=Path(f"{name}:{split}[0:]"))).problems])
 
 

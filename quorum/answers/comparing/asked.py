@@ -7,7 +7,8 @@ import re
 from functools import lru_cache
 from itertools import permutations
 
-from quorum.answers.comparing.choices import as_choice
+from quorum.answers.comparing.choices import as_choice, choice_texts
+from quorum.answers.comparing.copies import COPY, FORMULA, leaves_work_undone
 from quorum.answers.comparing.differences import says_something_else
 from quorum.answers.comparing.keys import canonical
 from quorum.answers.comparing.numeric import INTEGER_LETTERS
@@ -16,6 +17,7 @@ from quorum.answers.parsing.cleaning import clean
 from quorum.answers.parsing.lexer import UNIT_LETTERS, tokenize
 from quorum.answers.parsing.names import is_name, items, sides
 from quorum.answers.parsing.notations import as_in, asked_base, in_base
+from quorum.answers.parsing.scales import scales_in
 from quorum.answers.parsing.units import moment_key
 from quorum.answers.policy import Policy
 
@@ -31,7 +33,20 @@ def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
 
     Args:
         expected: given for grading only. Variables may then be renamed, so the result is not meant to be shown.
+            An answer that only hands the question back becomes `COPY`.
     """
+    asked = _in_asked_form(answer, problem, expected)
+    if not expected or answer == expected:
+        return asked
+    return COPY if leaves_work_undone(asked, problem, _finished(expected, problem)) else asked
+
+
+@lru_cache(maxsize=4_096)
+def _finished(expected: str, problem: str) -> str:
+    return _in_asked_form(expected, problem, expected)
+
+
+def _in_asked_form(answer: str, problem: str, expected: str | None) -> str:
     answer = as_in(answer, problem)
     if (
         expected
@@ -47,7 +62,12 @@ def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
         answer = _with_name_decided(answer, expected) if expected else answer
         answer = _in_asked_order(_without_asked_expression(answer, problem), problem, expected)
     if (letter := as_choice(answer, problem, expected)) is not None:
-        return letter
+        is_copy = letter not in answer and leaves_work_undone(
+            answer, problem, choice_texts(problem).get(letter, answer)
+        )
+        return answer if is_copy else letter
+    if expected and answer != expected and _differs_by_scale(answer, problem, expected):
+        return _finished(expected, problem)
     if base := asked_base(problem):
         return in_base(answer, base)
     if answer.isdigit() or len(answer) > _MAX_REWRITTEN:
@@ -71,6 +91,17 @@ _ASKS_LETTERS = re.compile(r"\bconcatenat|\banagram|\b(?:en|de)(?:cod|crypt)|\bl
 
 _SCALED = re.compile(r"(?:\\?\$)?([\d.]+)(?:\s|\\[, ]|\\text\{)+(thousand|million|billion)\b[A-Za-z }]*")
 _SMALL = re.compile(r"\d{1,3}(?:\.\d+)?")
+
+
+def _differs_by_scale(answer: str, problem: str, expected: str) -> bool:
+    """In a problem that counts in 万, 70000 is right for an expected 7, and 7 for an expected `7万`."""
+    scales = scales_in(problem)
+    small, large = (answer, expected) if scales and scales_in(expected) else (expected, answer)
+    return any(_key(f"({_key(small)}) * {scale}") == _key(large) for scale in scales)
+
+
+def _key(text: str) -> str:
+    return canonical(text, Policy()).key
 
 
 def _in_scale_of(answer: str, problem: str, expected: str) -> str:
@@ -112,7 +143,6 @@ def _as_point(answer: str, problem: str) -> str:
     return found[1] if found and len(items(answer)) == 1 and _ASKS_POINT.search(problem) else answer
 
 
-_FORMULA = re.compile(r"\$\$?([^$]+)\$|\\\((.{1,500}?)\\\)|\\\[(.{1,500}?)\\\]", re.DOTALL)
 _ASKS = re.compile(
     r"\b(?:find|compute|calculate|determine|evaluate|express|simplify|give|enter|what is|what's|"
     r"(?:value|maximum|minimum|length|measure|sum|product|ratio|quantity|expression)s?(?: of)?)\b[\s:,]*|求|则|计算",
@@ -130,7 +160,7 @@ def _asked_expressions(problem: str) -> frozenset[str]:
     """The formulas that follow words such as "Find" or "the value of"."""
     found = []
     for words in _ASKS.finditer(problem):
-        formula = _FORMULA.match(problem, words.end()) or _UNTIL_WORD.match(problem, words.end())
+        formula = FORMULA.match(problem, words.end()) or _UNTIL_WORD.match(problem, words.end())
         if formula and len(formula[0]) <= _MAX_REWRITTEN:
             found.append(_tokens(formula[0]))
     return frozenset(found) - {""}
@@ -222,7 +252,7 @@ def _with_last_letter_decided(answer: str, problem: str) -> str:
     if found is None:
         return answer
     letter = found[2]
-    formulas = [_NOT_VARIABLES.sub(" ", formula[formula.lastindex or 0]) for formula in _FORMULA.finditer(problem)]
+    formulas = [_NOT_VARIABLES.sub(" ", formula[formula.lastindex or 0]) for formula in FORMULA.finditer(problem)]
     amount = rf"\s*(?:\w\s*=\s*)?[\d.,]+\s*(?:\\[ ,])?[ck]?{letter}(?:\s*\^\S+|\s*/\s*\w+)?\s*"
     if any(letter in formula and not re.fullmatch(amount, formula) for formula in formulas):
         return answer[: found.start()] + answer[found.start(2) :]
@@ -273,7 +303,7 @@ def _renamed(answer: str, problem: str, expected: str) -> str:
     if not _CONSTANT.search(answer) or not _ASKS_FAMILY.search(problem):
         return answer
     answer, problem = (_INDEX.sub(r"_\1\2", text) for text in (answer, problem))
-    given = {letter for formula in _FORMULA.finditer(problem) for letter in _LETTERS.findall(formula[0])}
+    given = {letter for formula in FORMULA.finditer(problem) for letter in _LETTERS.findall(formula[0])}
     given = given or set(re.findall(r"(?<![A-Za-z])[B-Zb-z]\b|\b[Aa]\b(?! [a-z]{2})", problem))
     given |= set(_NO_CONSTANT.findall(answer))
     free = sorted({name for name in _LETTERS.findall(answer) if _CONSTANT.fullmatch(name)} - given)
@@ -281,7 +311,7 @@ def _renamed(answer: str, problem: str, expected: str) -> str:
         return answer
     names = ["C"] if len(free) == 1 else ["C_1", "C_2", "C_3"][: len(free)]
     forms = [_with_letters(answer, dict(zip(free, order, strict=True))) for order in permutations(names)]
-    return min(forms, key=lambda form: canonical(form, Policy()).key)
+    return min(forms, key=_key)
 
 
 def _by_domain(problem: str) -> dict[str, str]:

@@ -29,6 +29,8 @@ _AFTER_VALUE = re.compile(r"(?:\\q{0,2}quad|\\\\|\\ |[\s$,;~*]|\\(?:text|textbf|
 _CHOSEN = re.compile(
     r"(?:(?:[Oo]ption|[Cc]hoice) )?\(?(?P<letter>[A-K])(?:\)|(?=[.:]?\Z|[.:]\s))|\(?(?P<small>[a-j])\)"
 )
+# `C, 7`, `C (7)` and `C - 7`, but not `A, B or 7` and `C(7)`
+_BEFORE_VALUE = re.compile(r"(?P<letter>[A-K])(?:\s?[,;:，、（]|[\s\\,~]+[-–—(\[])(?!.*(?<![\w°\\])[A-K]\b)")
 # `(C) 42` and `C. Paris`, but not `(A) and (B)`
 _WITH_LETTER = re.compile(r"\(?(?P<letter>[A-K]|(?<=\()[a-d])[.:)]\s+(?!(?:and|or)\b|.*(?:[A-K]|\([a-e])\))\S")
 _NAMED_VALUE = re.compile(r"\((?P<letter>[A-K])\)\s+(?!(?:and|or)\b|.*[A-K]\))(?P<value>\S.{0,200})")
@@ -49,9 +51,8 @@ def as_choice(answer: str, problem: str, expected: str | None) -> str | None:
     if expected is not None and (wanted := _NAMED_VALUE.fullmatch(expected.strip())):
         letters = {f"letter:{letter}": letter for letter in "ABCDEFGHIJK"}
         return _letter(answer, letters | {_key(wanted["value"]): wanted["letter"]})
-    if expected is not None and (chosen := _WITH_LETTER.match(answer)) and _key(expected).startswith("letter:"):
-        return chosen["letter"]
-    return None
+    chosen = _WITH_LETTER.match(answer) or (answer[:1].isupper() and _BEFORE_VALUE.match(_unformatted(answer)))
+    return chosen["letter"] if expected is not None and chosen and _key(expected).startswith("letter:") else None
 
 
 def has_choices(problem: str) -> bool:
@@ -60,18 +61,25 @@ def has_choices(problem: str) -> bool:
 
 
 @lru_cache(maxsize=4_096)
-def _choices(problem: str) -> Mapping[str, str]:
-    """The letter of each choice by the canonical key of its value, and by `letter:C`; empty if there are no choices."""
+def choice_texts(problem: str) -> Mapping[str, str]:
+    """The text of each choice by its letter; empty if there are no choices."""
     problem = _FIGURE.sub("", problem) if "[asy]" in problem else problem
     labels = _labels(problem)
     ends = [label.start() for _, label in labels[1:]] + [len(problem)]
     values = [problem[label.end() : end].split("\n")[0] for (_, label), end in zip(labels, ends, strict=False)]
     if len(labels) < 3 and not (len(labels) == 2 and _are_two_choices(problem, labels, values)):
         return {}
-    keys = [_key(_AFTER_VALUE.sub("", value[:_LONGEST_VALUE])) for value in values]
-    once = {key for key, count in Counter(keys).items() if count == 1}
-    by_value = {key: letter for key, (letter, _) in zip(keys, labels, strict=True) if key in once}
-    return by_value | {f"letter:{letter}": letter for letter, _ in labels}
+    texts = (_AFTER_VALUE.sub("", value[:_LONGEST_VALUE]) for value in values)
+    return {letter: text for (letter, _), text in zip(labels, texts, strict=True)}
+
+
+@lru_cache(maxsize=4_096)
+def _choices(problem: str) -> Mapping[str, str]:
+    """The letter of each choice by the canonical key of its value, and by `letter:C`."""
+    keys = {letter: _key(text) for letter, text in choice_texts(problem).items()}
+    counts = Counter(keys.values())
+    by_value = {key: letter for letter, key in keys.items() if counts[key] == 1}
+    return by_value | {f"letter:{letter}": letter for letter in keys}
 
 
 def _labels(problem: str) -> list[tuple[str, re.Match[str]]]:
@@ -109,14 +117,19 @@ def _key(value: str) -> str:
 
 def _letter(answer: str, choices: Mapping[str, str]) -> str | None:
     """The letter that an answer names, or else the letter of its value."""
-    chosen = _CHOSEN.match(clean(answer).replace("\\text", "").replace("{", "").replace("}", ""))
+    chosen = _CHOSEN.match(text := _unformatted(answer))
     named = choices.get(f"letter:{(chosen['letter'] or chosen['small']).upper()}") if chosen else None
     is_small = len(answer) == 1 and answer.islower()  # `e` is Euler's number only if that is a choice
-    return named or choices.get(_key(answer)) or (choices.get(f"letter:{answer.upper()}") if is_small else None)
+    leading = answer.upper() if is_small else text[0] if _BEFORE_VALUE.match(text) else None
+    return named or choices.get(_key(answer)) or choices.get(f"letter:{leading}")
+
+
+def _unformatted(answer: str) -> str:
+    return re.sub(r"\\text(?:bf)?|[{}]", "", clean(answer)).strip()
 
 
 def _several_letters(answer: str) -> str | None:
     """The letters of several choices in order: `ACD` for `A, D and C`; None if the answer is anything else."""
-    text = clean(answer).replace("\\text", "").replace("{", "").replace("}", "").strip()
+    text = _unformatted(answer)
     letters = re.findall("[A-K]", text) if _SEVERAL.fullmatch(text) else []
     return "".join(sorted(letters)) if len(set(letters)) == len(letters) > 1 else None

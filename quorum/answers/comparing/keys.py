@@ -1,6 +1,7 @@
 """Compute the canonical key of an answer. Two answers are equal if and only if their keys are."""
 
 import re
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache
 
@@ -28,6 +29,7 @@ from quorum.answers.parsing.nodes import Node, as_set, expand_plus_minus, is_nam
 from quorum.answers.parsing.notations import in_symbols, with_number
 from quorum.answers.parsing.parser import parse
 from quorum.answers.parsing.qualifiers import without_qualifier
+from quorum.answers.parsing.scales import without_numerals, without_scale_words
 from quorum.answers.parsing.units import moment_key, singular
 from quorum.answers.parsing.words import decide_letters, is_word
 from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
@@ -391,12 +393,7 @@ _unknown_on_error = guarded(lambda text: Canonical(f"text:{text}", False), "its 
 @lru_cache(maxsize=4_096)
 @_unknown_on_error
 def _canonical(text: str, policy: Policy) -> Canonical:
-    cleaned = clean(text)
-    if "=" in cleaned:
-        cleaned = clean(without_name(without_qualifier(cleaned)))
-    if wrapped := _WRAPPED.fullmatch(cleaned):
-        cleaned = clean(wrapped[1])
-    cleaned = without_qualifier(with_number(in_digits(cleaned)))
+    cleaned = _bare(text)
     if len(cleaned) < 40 and (ordinal := _ORDINAL.fullmatch(cleaned)):
         cleaned = ordinal[1] or ordinal[2] or ordinal[3] or ordinal[4]
     simple = _simple_number(cleaned) if policy.significant_digits is None else None
@@ -416,6 +413,27 @@ def _canonical(text: str, policy: Policy) -> Canonical:
     ):
         return Canonical(key, True)
     return _as_text(cleaned)
+
+
+def _bare(text: str) -> str:
+    """The answer without its name and its conditions, and with numbers in digits."""
+    cleaned = clean(text)
+    if "=" in cleaned:
+        cleaned = clean(without_name(without_qualifier(cleaned)))
+    if wrapped := _WRAPPED.fullmatch(cleaned):
+        cleaned = clean(wrapped[1])
+    return without_qualifier(with_number(in_digits(without_scale_words(without_numerals(cleaned)))))
+
+
+@lru_cache(maxsize=4_096)
+def syntax_tree(text: str) -> Node | None:
+    """The tree from which an answer gets its key; None for an answer outside the grammar."""
+    cleaned = _LABELLED.sub("", _bare(text), count=1) if len(text) <= MAX_PARSED else ""
+    with suppress(ParseError, Unevaluable):
+        return parse(cleaned)
+    with suppress(ParseError, Unevaluable):
+        return parse(clean(without_name(concluded(cleaned) or "")))
+    return None
 
 
 def _parsed_key(cleaned: str, policy: Policy) -> str | None:

@@ -110,6 +110,11 @@ def is_placeholder(content: str) -> bool:
     return _PLACEHOLDER.fullmatch(content) is not None
 
 
+def is_empty_box(answer: str) -> bool:
+    box = _MACRO.search(answer) if "box" in answer else None
+    return box is not None and is_placeholder(answer[box.end() :]) and not any(map(str.isdigit, answer))
+
+
 def _suffix(text: str, end: int) -> str:
     """The base or percent sign right after a box, which belongs to the answer: `\\boxed{101}_2`."""
     suffix = _SUFFIX.match(text, end)

@@ -4,6 +4,8 @@ import re
 from collections.abc import Iterator
 from typing import Literal, TypeAlias
 
+from quorum.answers.languages import question_words
+
 Ending: TypeAlias = Literal["whole", "open", "broken"]
 
 _SPECIAL_TOKEN = re.compile(
@@ -14,11 +16,14 @@ _NEXT_QUESTION = re.compile(
     r"(?:^|(?<=[.!?$\])*]\s))[ \t]{0,8}[#*>]{0,6}[ \t]{0,2}(?:(?:(?:New|Next|Another|Math)[ ])?"
     r"(?:(?:Problem|Exercise)(?:[ ]\d{1,3})?|Question)|Q|Human|User|Instruction|Input)[*]{0,2}[ \t]?[:：]"
     r"|^[ \t]{0,8}#{1,6}[ \t](?:New |Next |Another )?(?:Problem|Question|Instruction|Input|Exercise)[*]{0,2}[ \t]*$"
-    r"|^[ \t]{0,8}(?:题目|问题|下一题)[:：]|(?<=[.!?\d])Human:",
+    rf"|(?:^|(?<=[.!?।]\s)|(?<=。))[ \t]{{0,8}}[#*>]{{0,6}}[ \t]{{0,2}}"
+    rf"(?:{'|'.join(question_words())})[*]{{0,2}}\s?[:：]"
+    r"|(?<=[.!?\d])Human:",
     re.MULTILINE,
 )
 # Every match of the pattern contains one of these words, and searching for them is much faster.
-_QUESTION_WORDS = ("Q", "Problem", "Exercise", "Human", "User", "Instruction", "Input", "题")
+_QUESTION_WORDS = ("Q", "Problem", "Exercise", "Human", "User", "Instruction", "Input", *question_words())
+_ASCII_WORDS = tuple(filter(str.isascii, _QUESTION_WORDS))
 _QUESTION_REACH = 40  # characters around such a word
 # The last words of a solution in the four-shot prompt of Minerva (arXiv:2206.14858), which models copy.
 _MINERVA_END = re.compile(r"I hope (?:it|this) is correct\b")
@@ -55,7 +60,7 @@ def end_of_solution(text: str, answered: int) -> int:
 
 def _questions(text: str) -> Iterator[int]:
     """Where labels such as `Question:` begin."""
-    for word in _QUESTION_WORDS:
+    for word in _ASCII_WORDS if text.isascii() else _QUESTION_WORDS:
         place = text.find(word)
         while place >= 0:
             end = place + _QUESTION_REACH

@@ -58,10 +58,10 @@ _ASKS_WORDS = re.compile(
 )
 _ASKS_AMOUNT = re.compile(r"\bhow (?:many|much|long|far|old)\b|[$=]", re.IGNORECASE)
 _ASKS_SEVERAL = re.compile(
-    r"\b(?:(?:find|determine|list|enter) all|what are|separated by commas|respectively)\b|\(a\).{1,400}\(b\)"
-    r"|\?.{1,400}\?"
-    r"|\b(?:find|determine|compute|calculate|give|what is) (?:(?! of | between | if | when | for )[^.?]){1,80} and "
-    r"|\b(?:find|determine) (?:the|both)(?: \w+)? (?:roots|solutions|values|zeros)\b",
+    r"\b(?:(?:find|determine|list|enter) all|separated by commas)\b|\(a\).{1,400}\(b\)|\?.{1,400}\?"
+    r"|(?:\A|[.,:\n]\s?)(?:find|determine|compute|calculate|give|what (?:is|are)) "
+    r"(?:(?! of | between | if | when | for )[^.?]){1,80} and (?![^?]{0,400}\. [^?]{0,400}\?)"
+    r"|\b(?:find|determine|what are) (?:the|both|all)(?: \w+){0,2} (?:roots|solutions|values|zeros)\b",
     re.IGNORECASE | re.DOTALL,
 )
 _QUESTION_REACH = 1_000  # characters at the end of a problem

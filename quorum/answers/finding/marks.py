@@ -12,6 +12,7 @@ from quorum.answers.finding.statements import Statement, find_markers, find_stat
 from quorum.answers.parsing.cleaning import split_choice, tidy
 from quorum.answers.parsing.notations import in_english_style, with_english_joiners
 from quorum.answers.parsing.numbers import LONGEST_ANSWER
+from quorum.answers.parsing.scales import without_scale_words
 
 MAX_SOLUTION = 50_000  # characters after the reasoning; the answer is at the end, and reading more takes too long
 _LONG = 3_000  # characters; of a longer text, the end is read first
@@ -53,6 +54,12 @@ _CORRECTION = re.compile(
     r"|correct(?:ion|ed| answer))|(?:\bnot|n't) (?:match|work|hold|right|correct|equal|satisf|\$?\d)"
     r"|[.?!:\n]\s*(?:actually|but|no)\b|\n\W*answer\b|####"
     r"|\bagain\b|\bre-?(?:check|comput|calculat)|\b(?:so|thus|therefore|hence),? the answer is\W*\Z",
+    re.IGNORECASE,
+)
+_OTHER_CASE = re.compile(  # a last sentence that starts with a condition
+    r"(?:\A|[.!?\n])\W{0,8}(?:but |however, |and )?(?:(?:had|were|should|assuming|provided|otherwise|in case)\b"
+    r"|(?P<may_go_on>with(?:out)?|for|when|under)\b(?! (?:this|that|these|the given)\b))"
+    r"(?:(?!final|correct|total)[^.!?\n]|\.\d){0,200}\Z",
     re.IGNORECASE,
 )
 # A whole reply that is a choice (`C`, `(C)`, `C. Paris`) or a verdict
@@ -176,6 +183,7 @@ def _without_confidences(text: str, found: list[Statement]) -> tuple[str, list[S
 def _plain(text: str) -> str:
     """The text with decimal points and English "and", and without annotations, horizontal rules and HTML."""
     text = with_english_joiners(in_english_style(_ANNOTATION.sub("", text) if "<<" in text else text))
+    text = without_scale_words(text)
     text = _RULE.sub("", text) if any(map(text.__contains__, _RULES)) else text
     return _FORMATTING.sub("", text) if "</" in text else text
 
@@ -195,10 +203,13 @@ def _is_remark(text: str, box: Statement, statement: Statement) -> bool:
     """Whether a statement only checks a box or comments on it: "\\boxed{14}. Indeed, the roots are 2 and 7."
 
     Corrections still count, and so do results that follow from a boxed step: "\\boxed{3k}. So the answer is 15."
+    The answer in another case does not: "\\boxed{10}. Had there been six, the answer is 12."
     """
     if not 0 <= statement.start - box.end <= _TAILS[-1]:
         return False
     between = text[box.end : statement.end]
+    if (case := _OTHER_CASE.search(between)) and (not case["may_go_on"] or _AMOUNT.fullmatch(box.answer)):
+        return not _CORRECTION.search(between, 0, case.start())
     return (not statement.firm or _REMARK.search(between) is not None) and not _CORRECTION.search(between)
 
 

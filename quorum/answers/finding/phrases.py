@@ -5,25 +5,13 @@ import re
 from collections.abc import Iterator
 
 from quorum.answers.comparing.numeric import Point, evaluate
+from quorum.answers.languages import answer_words
 from quorum.answers.parsing.cleaning import clean
 from quorum.answers.parsing.exact import PRECISIONS, ball, precision
 from quorum.answers.parsing.numbers import LONGEST_ANSWER
 from quorum.answers.parsing.parser import parse
 from quorum.answers.policy import Inaccurate, ParseError, Unevaluable
 
-# The word for "answer", in lower case. English has its own rules in statements.py.
-_NOUNS = {
-    "Latin": (
-        "respuesta,réponse,reponse,antwort,risposta,resposta,antwoord,odpowiedź,odpowiedz,odpověď,odpoveď,odgovor,svar"
-        ",vastaus,válasz,răspuns,răspunsul,cevap,yanıt,jawaban,jawapan,jibu,atsakymas,atbilde,vastus"
-        ",đáp án,câu trả lời,opción correcta,option correcte,opção correta,opzione corretta,richtige option"
-    ).split(","),
-    "Cyrillic, Greek and others with spaces": (
-        "ответ вариант відповідь отговор одговор απάντηση պատասխան პასუხი תשובה התשובה الإجابة الاجابة الجواب إجابة"
-        " جواب پاسخ उत्तर जवाब উত্তর సమాధానం பதில் விடை ജവാബ് ഉത്തരം ఉత్తరం ઉત્તર જવાબ ಉತ್ತರ ਜਵਾਬ ਉੱਤਰ"
-    ).split(),
-    "without spaces": "答案 答え 答 回答 解答 正解 정답 답 답변 คำตอบ 正确选项 正確選項".split(),
-}
 _COPULAS = (
     "es est ist lautet è é e jest to wynosi is är er on este je ir adalah ialah yani ni là είναι"
     " на هي هو है হল হলো হচ্ছে ఇది"
@@ -37,12 +25,8 @@ _OPTION = (
     rf"(?={_LETTER}))?"
 )
 
-ASCII_NOUNS = tuple(noun for noun in _NOUNS["Latin"] if noun.isascii())
-OTHER_NOUNS = tuple(
-    noun for noun in (*_NOUNS["Latin"], *_NOUNS["Cyrillic, Greek and others with spaces"]) if not noun.isascii()
-)
-SPACED_NOUNS = ASCII_NOUNS + OTHER_NOUNS
-CONNECTED_NOUNS = tuple(_NOUNS["without spaces"])
+SPACED_NOUNS, CONNECTED_NOUNS = answer_words(has_spaces=True), answer_words(has_spaces=False)
+ASCII_NOUNS = tuple(filter(str.isascii, SPACED_NOUNS))
 
 # An ending and an adjective may come between: "la respuesta correcta es", "răspunsul este"
 _IS = rf"[:：=][*_]{{0,4}}|[—–-]\s|(?:{'|'.join(_COPULAS)})(?!\w)\s?[:：]?"

@@ -5,7 +5,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from quorum.answers.finding.boxes import is_placeholder
+from quorum.answers.finding.boxes import is_empty_box
 from quorum.answers.finding.conclusion import calculates, last_value, repeated_result
 from quorum.answers.finding.endings import end_of_solution, is_broken
 from quorum.answers.finding.phrases import announcements, chosen_letter, first_form, limit_at
@@ -121,6 +121,8 @@ _HYPOTHETICAL = re.compile(
 )
 _HEDGE = re.compile(r"\b(?:[Mm]aybe|[Pp]erhaps|[Pp]ossibly|[Pp]robably|likely|recall|remember)\b[^.!?\n]*\Z")
 _NUMBERED_TITLE = re.compile(r"\s{0,4}\d{1,2}[.)]\s{1,4}[^\W\d]")
+_AMOUNT_LINE = re.compile(r"[-$€£* ]{0,4}[\d.][\d.,/:]*+(?<!:)[%*]{0,3}(?: [^\W\d_]+\.?)?\s*(?:<.*)?|\(?[A-K]\)?\s*")
+_MORE_WORK = re.compile(r"\d|\*\*")
 _NO_ANSWER = re.compile(
     r"(?:correct|right|wrong|incorrect|reasonable|clear|obvious|below|above|follow|known|unknown|unclear|verified|simple"
     r"|found|given|in\b|the\b|as\b|that\b|an?\b(?!\s(?:half|third|quarter|dozen|hundred|thousand|million|billion)\b)|to\b|see\b|shown|consistent|confirmed|good|fine|what|when|where|how|based"
@@ -219,8 +221,7 @@ def find_statements(text: str, boxed: Sequence[Statement]) -> list[Statement]:
 
 def _is_instruction(text: str, marker: Marker, answer: str) -> bool:
     """Whether an empty box only shows the format. At the end of a text, it says that the model has given up."""
-    is_empty = answer.startswith("\\boxed") and is_placeholder(answer.removeprefix("\\boxed"))
-    return is_empty and len(text) - marker.end > len(answer) + 20
+    return is_empty_box(answer) and len(text) - marker.end > len(answer) + 20
 
 
 def _is_step(text: str, marker: Marker, ceiling: int) -> bool:
@@ -262,7 +263,7 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
     payload = text[marker.end : min(ceiling, marker.end + LONGEST_ANSWER + 200)]
     if marker.kind == "roots":
         payload = payload.replace("**", "")  # The roots are **2** and **3**
-    if marker.kind == "hashes" and _NUMBERED_TITLE.match(payload):
+    if marker.kind == "hashes" and (_NUMBERED_TITLE.match(payload) or _is_heading(payload)):
         return None
     filler = _FILLER.match(payload)
     payload = payload[filler.end() :] if filler else payload
@@ -292,6 +293,12 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
     if marker.kind in ("letter", "roots", "of", "mathematics") or value is not None:
         return None
     return _read_prose(text, marker, payload)
+
+
+def _is_heading(payload: str) -> bool:
+    """Whether `####` heads more work. GSM8K's line is a plain amount, or ends the solution."""
+    line, _, rest = payload.lstrip().partition("\n")
+    return not _AMOUNT_LINE.fullmatch(line) and _MORE_WORK.search(rest, 0, end_of_solution(rest, 0)) is not None
 
 
 def _result_in_sentence(text: str, marker: Marker, payload: str, end: int) -> str | None:

@@ -40,13 +40,30 @@ _PROMPT = re.compile(
 _PROMPT_END = re.compile(rf"(?:{REPLY_HEADER.pattern})(?:\s*<\|im_start\|>think\b)?|\n(?:assistant|model)\n")
 _INSTRUCTION = re.compile(
     r"\b(?:e\.g\.|for example|like (?:this|so)|format|(?:end|finish|close|conclude)(?: \w+){0,2} with"
-    r"|your (?:final )?(?:answer|response))",
-    re.IGNORECASE,
+    r"|your (?:final )?(?:answer|response))"
+    r"|(?:^|[.:,!]\s|\b(?:please|and|then|must|should) )(?:put|write|give|place|enclose|wrap|state|present|provide"
+    r"|reply|respond|answer|return|output|report|use)\s[^.=\n]{0,80}(?:box|<answer>|####|answer is)"
+    r"|\A[^\d=]*\\boxed\{(?:[^\W\d]|[<\[])[^\d=]*\Z",  # in any language, a box with a word before any work
+    re.IGNORECASE | re.MULTILINE,
 )
 _MAX_INSTRUCTION = 2_000  # characters
-_MIN_PROBLEM = 20  # characters; a shorter one may occur in its solution by chance
+_MIN_PROBLEM = 10  # characters; a shorter one may occur in its solution by chance
 _CODE = re.compile(r"^```python\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
 _CALL = re.compile(_CODE.pattern + r"\n```output\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
+_TOOL_OUTPUTS = {  # how they open, and how they close
+    **{
+        f"<{tag}>": f"</{tag}>" for tag in ("tool_response", "tool_result", "tool_output", "interpreter", "observation")
+    },
+    "[TOOL_RESULTS]": "[/TOOL_RESULTS]",
+    "<｜tool▁output▁begin｜>": "<｜tool▁output▁end｜>",
+    "<|start_header_id|>ipython": "<|eot_id|>",
+    "<|start|>functions.": "<|end|>",
+    "<|start|>python": "<|end|>",
+}
+_TOOL_OUTPUT_START = re.compile("|".join(re.escape(opening) for opening in _TOOL_OUTPUTS if opening[0] == "<"))
+_TOOL_OUTPUT = re.compile("|".join(rf"{re.escape(a)}.*?(?:{re.escape(b)}|\Z)" for a, b in _TOOL_OUTPUTS.items()), re.S)
+_TOOL_CALL = re.compile(r"<(tool_call|code)>.*?(?:</\1>|\Z)", re.DOTALL)
+_END_OF_TURN = re.compile(r"(?:<[|｜][^<>\s]{1,30}>|^(?:user|tool)$|(?<=>)(?:user|tool)|\s){1,8}\Z", re.MULTILINE)
 _TAIL = 4_000  # characters; most solutions after reasoning are shorter
 
 
@@ -81,10 +98,15 @@ def after_instruction(text: str, problem: str) -> str | None:
 
 
 def without_calls(text: str) -> tuple[str, bool]:
-    """Remove blocks of Python with their outputs, and say whether the text ends with one.
+    """Remove calls of tools and blocks of Python with their outputs, and say whether the text ends with one.
 
     Such a text also loses its other blocks of Python, because models quote their code after they have answered.
     """
+    if _TOOL_OUTPUT_START.search(text) or "[TOOL_RESULTS]" in text:
+        *turns, reply = map(without_role, _TOOL_OUTPUT.split(text))
+        return "\n".join(
+            [*(_END_OF_TURN.sub("", _TOOL_CALL.sub("", turn)) for turn in turns), reply]
+        ), not reply.strip()
     if "`" not in text or "```output" not in text:  # one character is found many times faster
         return text, False
     parts = _CALL.split(text)

@@ -192,6 +192,16 @@ def walk(node: Node) -> Iterator[Node]:
                 waiting.append(getattr(part, name))
 
 
+def children(node: Node) -> Iterator[Node]:
+    """The nodes right below a node, from left to right."""
+    waiting: list[Any] = [getattr(node, name) for name in _CHILDREN[type(node)]]
+    while waiting:
+        if type(part := waiting.pop()) is tuple:
+            waiting += reversed(part)
+        elif part is not None:
+            yield part
+
+
 def as_set(node: Node) -> Node:
     """Read plain braces as a set, as they are inside sets and between set operators."""
     return nodes.Sequence("set", (node.content,)) if isinstance(node, nodes.Braces) else node

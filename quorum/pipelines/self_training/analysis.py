@@ -82,7 +82,7 @@ def measure(path: Path, *, seed: int) -> MeasuredSamples:
 def correct_shares(problems: Sequence[GradedProblem], *, every: slice = slice(None)) -> FloatArray:
     """The share of correct samples of each problem, [num_problems], over a slice of its samples."""
     return np.array(
-        [np.mean([p.is_correct(label) for label in p.labels[every]]) for p in problems],
+        [np.mean(p.is_right[every]) for p in problems],
         dtype=np.float64,
     )
 

@@ -6,6 +6,7 @@ A name only counts if the column's values can be that field.
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
+from quorum.answers import extract_answer, is_correct
 from quorum.answers.extract import reference_answer
 from quorum.samples.detection.view import Column, Head, share
 from quorum.samples.fields.columns import GRADE_WORDS, LISTED, NAMES, STEPS, TEXT
@@ -255,7 +256,17 @@ def _is_fixed(column: Column, found: Found) -> bool:
         return True
     if "generation" in found and found["generation"].varies_within(None) > 0.5 and not scope_of(column.path):
         return True  # a record with several samples is a problem, even if another one has the same text
-    return column.is_fixed_for(problem)
+    return column.is_fixed_for(problem) or (
+        "generation" in found and _has_one_stray(column, problem, found["generation"])
+    )
+
+
+def _has_one_stray(column: Column, problem: Column, solutions: Column) -> bool:
+    """Whether only one problem has two values, and they are not the model's answers. In a small file, one is many."""
+    if column.is_long or len(set(zip(problem.texts, column.texts, strict=True))) != problem.num_distinct + 1:
+        return False
+    pairs = zip(column.texts, map(extract_answer, solutions.texts), strict=True)
+    return any(text and own and not is_correct(own, problem="", expected=text) for text, own in pairs)
 
 
 def _can_be_id(column: Column, found: Found) -> bool:

@@ -56,7 +56,7 @@ def test_several_choices_are_a_set(answer: str) -> None:
     [
         ("Write 9 in binary.", "1001", "1001_2", True),
         ("Write 9 in binary.", "1001", "1001", True),
-        ("Write 9 in binary.", "9", "1001_2", True),  # the same value
+        ("Write 9 in binary.", "9", "1001_2", False),  # the same value
         ("How many ones are in the binary form of 4094?", "11", "eleven", True),
         ("What is 6 in base 5?", "11_5", "6", True),
     ],

@@ -134,3 +134,38 @@ def test_tools_vote_by_name_first(others):
 )
 def test_a_stray_reply_does_not_beat_those_that_agree(replies):
     assert solved(replies, Conversation()).reply.text in replies[1:]
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        '{"work": N, "unit": "J"}',
+        '{"work": "N J", "id": 1}',
+        '{"steps": [1, N], "unit": "m"}',
+        '{"result": "ok", "value": N}',
+        '{"plan": "Buy N apples.", "status": "ok"}',
+        '{"language": "python", "timeout": 5, "code": "' + "x = 1; " * 20 + 'print(N)"}',
+        '{"steps": ["import os", "print(N)"], "retries": 3}',
+        '{"answer": "def f(): a = N; b = a + 1; then we return a and b or else 0"}',
+        '{"reasoning": "Way WAY takes 3 steps.", "total": N}',
+    ],
+)
+@pytest.mark.parametrize("is_call", [False, True])
+def test_replies_that_differ_in_a_number_or_in_code_are_not_equal(form, is_call):
+    texts = [form.replace("N", n).replace("WAY", str(i)) for i, n in enumerate(["999", "150", "150", "150", "20"])]
+    result = solved([(text,) for text in texts] if is_call else texts, JSON).solution
+    assert (result.confidence, result.sample) == (0.6, 1)
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        r"<reasoning>r</reasoning><solution>Way WAY: \boxed{N}</solution>",
+        "<a>The answer is N.</a><check>Way WAY agrees.</check>",
+        "[[ ## reasoning ## ]]\nWAY\n\n[[ ## response ## ]]\nWay WAY: \\boxed{N}",
+        "Way WAY:\n```js\nf(N, 0)\n```",
+    ],
+)
+def test_a_marked_answer_counts_in_any_tags_and_code_as_a_whole(form):
+    texts = [form.replace("N", n).replace("WAY", str(i)) for i, n in enumerate(["999", "150", "150", "150", "20"])]
+    assert [len(cluster) for cluster in solved(texts, Conversation()).solution.clusters] == [3, 1, 1]

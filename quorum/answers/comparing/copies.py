@@ -1,0 +1,171 @@
+"""Answers that have the right value only because they hand the question back: `673 * 418` for "Compute 673 * 418"."""
+
+import re
+from collections.abc import Iterator
+from functools import lru_cache
+
+from quorum.answers.comparing.keys import canonical, node_key, syntax_tree
+from quorum.answers.guard import guarded
+from quorum.answers.parsing import nodes
+from quorum.answers.parsing.cleaning import clean
+from quorum.answers.parsing.nodes import Node
+from quorum.answers.parsing.notations import with_number
+from quorum.answers.parsing.shapes import Shape, shape_of
+from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
+
+COPY = "a copy from the question"  # what such an answer is graded as
+FORMULA = re.compile(r"\$\$?([^$]+)\$|\\\((.{1,500}?)\\\)|\\\[(.{1,500}?)\\\]", re.DOTALL)
+
+_MAX_FORMULAS, _MAX_PROBLEM = 40, 4_000  # of a problem's formulas and characters, the last ones count
+_INTEGER = re.compile(r"-?\d+")
+_PROSE = re.compile(  # what separates formulas that have no delimiters
+    r"(?<![\\A-Za-z])(?!(?:sqrt|sin|cos|tan|log|ln|pi|gcd|lcm)(?![a-z]))[A-Za-z]{2,}(?![\w^])(?<![xyz]{2})(?:['’]s)?"
+    r"|[.,;:](?!\S)|[?\n$]|=\s*(?=[?？_]|\Z)|\S*[à-öø-ž]\S*|[\u0400-\u0fff\u3000-\ud7ff？，：]+"
+)
+_LAYOUT = re.compile(r"\\(?:begin|end)\{(?:align|equation|gather|eqnarray)\w*\*?\}")
+_OPERATORS = {
+    "times": "*", "multiplied by": "*", "plus": "+", "minus": "-", "divided by": "/", "squared": "^2", "cubed": "^3",
+    "to the power of": "^", "factorial": "!", "square root of": r"\sqrt",
+}  # fmt: skip
+_OPERATOR = re.compile(rf"(?<!\\)\b(?:{'|'.join(_OPERATORS)})\b")
+_NOTATION = re.compile(r"(?<=[\dA-F)])_\{?(?!10\b)(\d+)|\\(overline)\{?\d")  # a base, or a repeating decimal
+_NUMERAL = re.compile(r"\.\d*\\overline\{?\d+|(?<![\w.])(?<!_\{)(?=[A-F]*\d|[A-F]+_)[\dA-F]++(?!\.\d*\\overline)")
+_ASKS_WHICH = re.compile(r"\bwhich (?:\w+ )?(?:is|of)\b[^.?]{0,200}\b(?:larg|small|great|bigg|le[as]s)", re.IGNORECASE)
+_ASKS_FACTORS = re.compile(
+    r"\bfa(?:[ck]t|tt?)or(?:i[sz]|e[d ]|\b(?! of))|因[式数]分解|分解因式|множители", re.IGNORECASE
+)
+
+
+@lru_cache(maxsize=4_096)
+@guarded(lambda _: False, "it is compared only by its value")
+def leaves_work_undone(answer: str, problem: str, finished: str) -> bool:
+    """Whether an answer equals a finished one, but is no further than a formula of the problem with the same value.
+
+    `2^{10}` for a count of 1024 is finished, since the problem has no such formula. So is a formula that the problem
+    lists as a choice.
+    """
+    if (
+        not problem
+        or answer == finished
+        or (_INTEGER.fullmatch(answer) and "_" not in finished and "\\" not in finished)
+    ):
+        return False
+    key = canonical(answer, Policy()).key
+    if key != canonical(finished, Policy()).key:
+        return False
+    problem = problem[-_MAX_PROBLEM:]
+    if _keeps_notation(answer, problem, finished):
+        return True
+    own, wanted = _result(syntax_tree(answer), key), _result(syntax_tree(finished), key)
+    if own is None or wanted is None or shape_of(own) == shape_of(wanted):
+        return False
+    return any(_is_no_further(own, given, wanted, problem) for given in _formulas(problem).get(key, ()))
+
+
+def _is_no_further(own: Node, given: Node, wanted: Node, problem: str) -> bool:
+    if _is_unsolved(own):
+        return not _is_unsolved(wanted) or shape_of(own) == shape_of(given)
+    if isinstance(own, nodes.Relation) or isinstance(given, nodes.Relation):
+        return False
+    answer, formula, reference = shape_of(own), shape_of(given), shape_of(wanted)
+    if reference.contains(formula) or (answer == formula and _lists_choices(problem)):
+        return False
+    if _is_number(given):  # a given 1/2 may happen to be the answer, unless it is all that is given
+        return answer.contains(formula) and len(re.findall(r"(?<=frac)\d|\d+(?:\.\d+)?", problem)) <= formula.size
+    if answer.contains(formula):
+        return True
+    if _ASKS_FACTORS.search(problem) and _num_factors(answer) < _num_factors(reference):
+        return True
+    if "expand" in problem.lower() and _num_sums(answer) > _num_sums(reference):
+        return True
+    can_be_simpler = _is_number(wanted) or reference.size < formula.size
+    return can_be_simpler and not _is_number(own) and answer.size >= formula.size
+
+
+def _lists_choices(problem: str) -> bool:
+    return _ASKS_WHICH.search(problem) is not None and len(_formulas(problem).keys() - {None}) > 1
+
+
+def _keeps_notation(answer: str, problem: str, finished: str) -> bool:
+    """Whether an answer repeats a numeral of the problem that the finished answer has converted."""
+    answer, finished = with_number(clean(answer)), with_number(clean(finished))
+    if set(_NOTATION.findall(answer)) == set(_NOTATION.findall(finished)):
+        return False
+    if "overline" in finished:  # the numbers of an equal fraction may stand in the problem by chance
+        return False
+    given, converted = set(_NUMERAL.findall(clean(problem))), set(_NUMERAL.findall(finished))
+    return any(numeral in given - converted for numeral in _NUMERAL.findall(answer))
+
+
+def _result(node: Node | None, key: str) -> Node | None:
+    """The last side of `x = 5` or `2 + 3 = 5`, or the only item of a set. An equation that is not solved stays."""
+    match node:
+        case nodes.Sequence(items=(inner,)) | nodes.Braces(content=inner):
+            return _result(inner, key)
+        case nodes.Relation(operands=(first, *middle, last)):
+            if _key(last) == key and (middle or nodes.is_name(first) or _key(first) == key):
+                return last
+            if nodes.is_name(last) and _key(first) == key:
+                return first
+    return node
+
+
+def _is_unsolved(node: Node) -> bool:
+    if isinstance(node, nodes.Sequence):
+        return any(map(_is_unsolved, node.items))
+    if not isinstance(node, nodes.Relation):
+        return False
+    sides = [side for side in node.operands if nodes.variables(side)]
+    alone = [side for side in sides if nodes.is_name(side)]
+    return bool(sides) and not any(sum(nodes.variables(a) <= nodes.variables(s) for s in sides) == 1 for a in alone)
+
+
+def _is_number(node: Node) -> bool:
+    """Whether it is a number as results are written: a decimal, a fraction in lowest terms, or a mixed number."""
+    match nodes.ungroup(node):
+        case nodes.Negative(operand=inner) | nodes.Quantity(value=inner) | nodes.Degree(operand=inner):
+            return _is_number(inner)
+        case nodes.Binary("/", nodes.Number(value=p) | nodes.Negative(nodes.Number(value=p)), nodes.Number(value=q)):
+            return bool(p.q == 1 and q > 1 and (p / q).q == q)
+        case nodes.Binary("+", nodes.Number(value=whole), nodes.Binary("/", nodes.Number(p), nodes.Number(q)) as part):
+            return bool(whole.q == 1 and p < q) and _is_number(part)
+    return isinstance(nodes.ungroup(node), nodes.Number)
+
+
+def _num_sums(shape: Shape) -> int:
+    return sum(part.head == "+" for part in shape.walk())
+
+
+def _num_factors(shape: Shape) -> int:
+    """`(x + 1)^2` has two, and so has `12(x + 1)`."""
+    if shape.head in ("*", "negative"):
+        return sum(map(_num_factors, shape.parts))
+    is_power = shape.head == "^" and shape.parts[1].head.isdigit()
+    return int(shape.parts[1].head) * _num_factors(shape.parts[0]) if is_power else 1
+
+
+@lru_cache(maxsize=256)
+def _formulas(problem: str) -> dict[str | None, list[Node]]:
+    """The formulas of a problem and the sides of its equations, by their keys."""
+    by_key: dict[str | None, list[Node]] = {}
+    for text in list(dict.fromkeys(_formula_texts(problem)))[-_MAX_FORMULAS:]:
+        tree = syntax_tree(text)
+        for item in nodes.list_items(tree) if tree else ():
+            for formula in (item, *item.operands) if isinstance(item, nodes.Relation) else (item,):
+                by_key.setdefault(_key(formula), []).append(formula)
+    return by_key
+
+
+def _formula_texts(problem: str) -> Iterator[str]:
+    problem = _LAYOUT.sub("$", problem.replace("\\$", "")).replace("&=", "=")
+    in_symbols = _OPERATOR.sub(lambda words: _OPERATORS[words[0]], problem.replace("$", ""))
+    delimited = [found[found.lastindex or 0] for found in FORMULA.finditer(problem)]
+    texts = (text.strip().rstrip("=? ") for text in (*_PROSE.split(in_symbols), *delimited))
+    return (text for text in texts if len(text) > 1)
+
+
+def _key(node: Node) -> str | None:
+    try:
+        return node_key(node, Policy())
+    except (ParseError, Unevaluable, Inaccurate):
+        return None

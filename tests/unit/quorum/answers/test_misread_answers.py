@@ -1,0 +1,121 @@
+"""Texts in which something else could pass for the answer, and the languages of MGSM."""
+
+import pytest
+
+import quorum
+from quorum.answers.languages import LANGUAGES, question_words
+
+PRIME = "Which is prime?\nA. 4\nB. 6\nC. 7\nD. 9"
+QUESTION = "Tom has 4 pens and buys 6. How many has he?"
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["Answer: C, 7", "Жауап: C, 7", r"\boxed{C \text{ (7)}}", "Answer: C - 7", r"\boxed{\textbf{C}; 7}", "答案：C，7"],
+)
+def test_a_letter_before_its_value(text):
+    assert quorum.extract(text, problem=PRIME) == "C"
+
+
+@pytest.mark.parametrize("text", ["Answer: C, D", r"\boxed{C, 7 \text{ or } D, 9}"])
+def test_two_letters_are_not_one(text):
+    assert not quorum.grade(text, expected="C", problem=PRIME)
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("所以他赚了7万元。", "70000"),
+        (r"\boxed{1.5\text{万元}}", "15000"),
+        ("答えは1億2千3百万5000円です。", "123005000"),
+        ("答案是三十六。", "36"),
+        ("答案是一百零五个。", "105"),
+        ("他走了5千米。", "5"),
+        ("Ответ: 1,5 млн рублей.", "1500000"),
+        ("Die Antwort ist 3 Millionen Euro.", "3000000"),
+        ("La réponse est 2 milliards.", "2000000000"),
+        ("La respuesta es 2 mil millones.", "2000000000"),
+        ("La respuesta es 5 millas.", "5"),
+        ("Jibu ni elfu 70.", "70000"),
+        ("คำตอบคือ 7 หมื่นบาท", "70000"),
+        ("উত্তর: ২ লাখ ৫০ হাজার টাকা", "250000"),
+        ("సమాధానం 70 వేల డాలర్లు", "70000"),
+    ],
+)
+def test_scale_words(text, expected):
+    assert quorum.grade(text, expected=expected)
+
+
+def test_a_problem_may_count_in_a_scale():
+    assert quorum.grade("他赚了7万元。", expected="7", problem="他赚了多少万元？")
+    assert quorum.grade(r"\boxed{7}", expected="7万元", problem="他赚了多少万元？")
+    assert not quorum.grade("他赚了7万元。", expected="7", problem="他赚了多少元？")
+    assert not quorum.grade("答案是三角形。", expected="3")
+
+
+@pytest.mark.parametrize("label", question_words())
+def test_an_invented_question_is_skipped(label):
+    noun = next(words.answer for words in LANGUAGES.values() if label.lower() in words.question).split(",")[0]
+    assert quorum.extract(f"3+4=7. {noun}: 7\n\n{label}: 5+4?\n{noun}: 9") == "7"
+
+
+@pytest.mark.parametrize("heading", ["$x = 2$", r"\( 2 \)'yi deneyelim:", "2 is too small", "2:", "x = 2"])
+def test_a_heading_is_no_answer(heading):
+    assert quorum.extract(f"#### {heading}\nThat fails.\n\nSo it is **7**.") == "7"
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        '<tool_call>{"x": 42}</tool_call>\nuser\n<tool_response>\n42\n</tool_response>\nassistant\n',
+        "<|im_end|>\n<|im_start|>user\n<tool_response>\\boxed{42}</tool_response><|im_end|>\n<|im_start|>assistant\n",
+        "<code>print(r'\\boxed{42}')</code><interpreter>\\boxed{42}</interpreter>",
+        "[TOOL_RESULTS] The answer is 42 [/TOOL_RESULTS]",
+        "<|eom_id|><|start_header_id|>ipython<|end_header_id|>\n\n42<|eot_id|>",
+    ],
+)
+def test_a_tools_output_is_no_answer(call):
+    assert quorum.extract(f"I need 6 * 7. {call}") is None
+    assert quorum.extract(f"I need 6 * 7. {call}With one more, she has 43 pens.") == "43"
+
+
+@pytest.mark.parametrize(
+    "instruction",
+    [
+        r"Put your final answer in \boxed{X}.",
+        r"Use a box, as in \boxed{42}.",
+        r"Schreibe das Ergebnis in \boxed{Zahl}.",
+    ],
+)
+@pytest.mark.parametrize(("reply", "answer"), [("So he has 10 pens.", "10"), (r"\boxed{10}", "10"), ("", None)])
+def test_an_echoed_instruction_holds_no_answer(instruction, reply, answer):
+    assert quorum.extract(f"{instruction}\n\nQuestion: {QUESTION}\n{reply}", problem=QUESTION) == answer
+
+
+@pytest.mark.parametrize("box", [r"\boxed{}", r"$\boxed{ }$.", r"\boxed{?}", r"\fbox{}", r"\(\boxed{\text{}}\)"])
+def test_an_empty_box_does_not_vote(box):
+    assert quorum.rerank([f"4 + 6 is hard. The final answer is {box}"] * 2 + [r"\boxed{10}"]).votes == {"10": 1}
+
+
+@pytest.mark.parametrize(
+    ("lead", "answer"),
+    [
+        *((lead, "10") for lead in ("Had there been six,", "With six instead,", "But for n = 6,", "Otherwise")),
+        *((lead, "12") for lead in ("Wait, I forgot two. With them,", "So", "Adding two,")),
+    ],
+)
+def test_another_case_leaves_the_box_alone(lead, answer):
+    assert quorum.extract(rf"So \boxed{{10}}. {lead} the answer is 12.") == answer
+
+
+@pytest.mark.parametrize(
+    "problem",
+    [
+        "What are her total earnings?",
+        "She earns 120 and 80, respectively. How much is that?",
+        "She will give lessons on Monday and Tuesday. What does she earn?",
+    ],
+)
+def test_a_boxed_step_is_not_part_of_the_answer(problem):
+    text = r"She earns \boxed{120} on Monday. Adding Tuesday, the total is \boxed{200}."
+    assert quorum.extract(text, problem=problem) == "200"
