@@ -1,15 +1,18 @@
 VENV := .venv
 STAMP := $(VENV)/.installed
 
-.PHONY: demo serve test test-data test-end-to-end test-gpu install docs bench results clean
+.PHONY: demo serve test test-slow test-data test-end-to-end test-gpu install docs bench results clean
 demo: $(VENV)/.extra-serve  ## report on sample data, and try the server
 	@$(VENV)/bin/quorum demo
 
 serve: $(VENV)/.extra-serve $(VENV)/.extra-local  ## answer questions with a real model, which is downloaded once
 	$(VENV)/bin/quorum serve --generator local
 
-test: $(STAMP)  ## check format, lint, types and the import rule, and run the unit, property and contract tests
-	scripts/check tests/contract tests/property tests/unit
+test: $(STAMP)  ## check format, lint and the import rule, and run the quick tests
+	@scripts/check --quick
+
+test-slow: $(VENV)/.other-projects  ## check types, and run all other tests, including the end-to-end ones
+	scripts/check -m slow
 
 test-end-to-end: $(VENV)/.other-projects  ## run commands, servers, browsers, installations and trainings as users do
 	scripts/check tests/end_to_end

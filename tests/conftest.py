@@ -1,6 +1,7 @@
 """Settings of all tests: none fails because a machine is slow or small, and CI skips none by accident."""
 
 import os
+from collections import Counter
 from collections.abc import Iterator
 from multiprocessing import forkserver
 
@@ -16,6 +17,7 @@ from quorum.runs.ranks import PRELOAD
 from tests.conditions import ACCEPTED_SKIPS, FOLDERS
 
 WORKER_BYTES, MAX_WORKERS = 3 * GIB, 8
+QUICK = "not slow"
 
 for variable, folder in FOLDERS.items():
     if folder.is_dir():
@@ -26,11 +28,16 @@ os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
 settings.register_profile(
     "seeded", derandomize=True, database=None, deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
-settings.register_profile("explore", settings.get_profile("seeded"), derandomize=False, print_blob=True)
-settings.load_profile("seeded")
+settings.register_profile(
+    "explore", settings.get_profile("seeded"), derandomize=False, max_examples=500, print_blob=True
+)
 
 terminal.SLOW_S = terminal.LINE_EVERY_S = 1e6  # before there are messages about progress
 speed.ENOUGH_S = 1e6  # before a solution gets fewer samples
+
+
+def pytest_configure(config):
+    settings.load_profile(config.getoption("hypothesis_profile") or "seeded")
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -47,9 +54,33 @@ def pytest_xdist_auto_num_workers():
     return max(1, min(num_workers(), available_bytes() // WORKER_BYTES, MAX_WORKERS))
 
 
+def pytest_ignore_collect(collection_path, config):
+    """Spare the quick tier the imports of files that have none of its tests."""
+    if config.option.markexpr == QUICK and collection_path.match("test_*.py"):
+        text = collection_path.read_text(encoding="utf-8")
+        return collection_path.parent.name == "end_to_end" or "\npytestmark = pytest.mark.slow\n" in text or None
+    return None
+
+
+def pytest_itemcollected(item):
+    if item.path.parent.name == "end_to_end":
+        item.add_marker(pytest.mark.slow)
+
+
+def pytest_terminal_summary(terminalreporter):
+    """One line for each missing part, instead of one for each test."""
+    reasons = Counter(report.longrepr[2].removeprefix("Skipped: ") for report in terminalreporter.getreports("skipped"))
+    for reason, count in sorted(reasons.items()):
+        if not reason.startswith("does not apply:"):
+            terminalreporter.line(f"{count} skipped: {reason}")
+
+
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport():
-    return _failed_if_skipped((yield))
+def pytest_runtest_makereport(item):
+    report = yield
+    if report.skipped and "QUORUM_TEST" in str(report.longrepr) and not item.get_closest_marker("slow"):
+        report.outcome, report.longrepr = "failed", "Mark this test slow: CI has its data only in the slow tier."
+    return _failed_if_skipped(report)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -32,6 +32,8 @@ from tests.recorded_models import RecordedModels, Shortest, demo_problems, load_
 from tests.tiny_models import save_tiny_model
 from tests.tiny_rewards import save_tiny_probe, save_tiny_reward
 
+pytestmark = pytest.mark.slow
+
 SIZES = (1, 4, 64)
 NEW, OLD = "reranker.json", "first-reranker.json"
 FOLDERS: dict[str, Callable[[Path], Path]] = {

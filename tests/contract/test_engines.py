@@ -145,6 +145,7 @@ def test_each_seed_gives_one_completion(case: Case) -> None:
     assert all(c.finish_reason in ("stop", "length") and c.error is None for c in completions)
 
 
+@pytest.mark.slow
 def test_prompts_are_counted(case: Case) -> None:
     for completion in case.engine.sample(REQUESTS, PARAMS):
         prompt = REQUESTS[completion.request].prompt
@@ -162,12 +163,14 @@ def test_has_a_name(case: Case) -> None:
     assert case.engine.name
 
 
+@pytest.mark.slow
 def test_a_seed_always_gives_the_same_text(case: Case) -> None:
     found = texts(case.engine)
     assert texts(case.engine) == found
     assert len(set(found.values())) > 2 * len(PROMPTS)
 
 
+@pytest.mark.slow
 def test_texts_do_not_depend_on_the_rest_of_the_batch(case: Case) -> None:
     together = texts(case.engine)
     backwards = [replace(request, seeds=request.seeds[:1]) for request in REQUESTS[::-1]]
@@ -176,6 +179,7 @@ def test_texts_do_not_depend_on_the_rest_of_the_batch(case: Case) -> None:
     assert all(together[key] == text for part in alone for key, text in part.items())
 
 
+@pytest.mark.slow
 def test_max_tokens_truncates_the_same_text(case: Case) -> None:
     short = replace(PARAMS, max_tokens=3)
     whole = texts(case.engine)
@@ -186,6 +190,7 @@ def test_max_tokens_truncates_the_same_text(case: Case) -> None:
         assert whole[request.prompt, request.seeds[completion.sample]].startswith(text)
 
 
+@pytest.mark.slow
 def test_finish_reasons(case: Case) -> None:
     completions = list(case.engine.sample(REQUESTS, PARAMS))
     assert {c.finish_reason for c in completions} == {"stop", "length"}
@@ -195,6 +200,7 @@ def test_finish_reasons(case: Case) -> None:
         assert completion.finish_reason == "stop" or completion.num_tokens == MAX_TOKENS
 
 
+@pytest.mark.slow
 def test_greedy_ignores_seeds(case: Case) -> None:
     greedy = texts(case.engine, params=GREEDY)
     for request in REQUESTS:
@@ -203,6 +209,7 @@ def test_greedy_ignores_seeds(case: Case) -> None:
     assert set(texts(case.engine, other, GREEDY).values()) == set(greedy.values())
 
 
+@pytest.mark.slow
 def test_greedy_equals_generate(case: Case) -> None:
     if case.loaded is None:
         pytest.skip("does not apply: a script has no model")
@@ -224,6 +231,7 @@ def _generated(case: Case, prompt: str) -> str:
     return text
 
 
+@pytest.mark.slow
 def test_label_logprobs_are_over_the_full_vocabulary(case: Case) -> None:
     if case.loaded is None or not case.scores_labels:
         pytest.skip("does not apply: there are no log-probabilities to compare with")
@@ -234,6 +242,7 @@ def test_label_logprobs_are_over_the_full_vocabulary(case: Case) -> None:
         assert logprobs == pytest.approx([_logprob(case, prompt, label) for label in LABELS], abs=1e-4)
 
 
+@pytest.mark.slow
 def test_a_long_prompt_has_no_label_logprobs(case: Case) -> None:
     if case.loaded is None or not case.scores_labels:
         pytest.skip("does not apply: there is no context that a prompt could exceed, or no log-probability")

@@ -103,6 +103,7 @@ def test_only_the_log_names_the_users_file_and_line(served):
     assert re.search(r"failing_evaluator\.py:\d+: moody raised JSONDecodeError", str(served.entries()))
 
 
+@pytest.mark.slow
 def test_a_hang_costs_only_its_own_scores(model):
     with (
         serving(model, timeout_s=6) as server,
@@ -151,6 +152,7 @@ def verdict(body):
     return {"content": f"Verdict: {'correct' if 'boxed{5}' in str(body['messages']) else 'incorrect'}"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("outage", [{"status": 400, "content": "no"}, {"content": "Under maintenance."}])
 @pytest.mark.parametrize("name", COMMANDS)
 def test_after_an_outage_of_a_judge_only_the_missing_verdicts_are_paid(outage, name, model, tmp_path):

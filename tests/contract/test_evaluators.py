@@ -74,11 +74,13 @@ EVALUATORS: dict[str, Make] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", EVALUATORS)
 def test_what_follows_a_solution_never_changes_its_score(kind: str, tmp_path: Path) -> None:
     _check(EVALUATORS[kind](tmp_path), ENDS[-2:] if kind in REAL else ENDS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["classify", "score", "sglang", "tei"])
 def test_nor_does_it_on_a_server(kind: str) -> None:
     with RewardStandIn(kind).running() as server:
@@ -107,6 +109,7 @@ def test_an_adapter_can_do_all_that_its_evaluator_can(kind, tmp_path, monkeypatc
     assert _all_that_it_does(JobEvaluator(SharedEvaluator(evaluator), Job())) == expected
 
 
+@pytest.mark.slow
 def test_concurrent_requests_count_only_their_own_tokens():
     def tokens(_):
         own = capabilities.for_request(evaluator)

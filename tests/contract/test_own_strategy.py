@@ -20,6 +20,8 @@ from tests.own_strategies import SQUARE, registered
 from tests.processes import HANGS_S
 from tests.scripted_server import ScriptedServer, scripted_server
 
+pytestmark = pytest.mark.slow
+
 # Answer and score: the summed score says 2, the squared scores say 1.
 SAMPLES = [("2", 0.5), ("2", 0.5), ("1", 0.9), ("3", 0.1)]
 

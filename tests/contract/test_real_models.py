@@ -23,7 +23,10 @@ QUESTION = "What is 3 + 4?"
 GREEDY = SamplingParams(temperature=0.0, max_tokens=24)
 REQUEST = DEFAULT_PROMPT.request(QUESTION, [1])
 
-pytestmark = pytest.mark.skipif(not FOLDER.is_dir(), reason="QUORUM_TEST_MODELS names no folder with smollm2-135m")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(not FOLDER.is_dir(), reason="QUORUM_TEST_MODELS names no folder with smollm2-135m"),
+]
 
 
 @pytest.fixture(scope="module")

@@ -25,7 +25,7 @@ QUESTION = "What is 2 + 3? Put your final answer within \\boxed{}."
 REQUEST = Request("2 + 3 =", (1, 2, 3), (("user", QUESTION),))
 PARAMS = SamplingParams(temperature=0.7, top_p=0.95, max_tokens=12)
 
-pytestmark = pytest.mark.skipif(not URL, reason="QUORUM_TEST_SERVER names no server")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(not URL, reason="QUORUM_TEST_SERVER names no server")]
 
 
 def test_samples_with_the_chat_template() -> None:

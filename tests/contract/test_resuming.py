@@ -25,6 +25,8 @@ from quorum.training.run_folder import RunFolder, open_run
 from quorum.training.session import Session, load_checkpoint, save_checkpoint
 from quorum.training.settings import OptimizerSection, RunSection
 
+pytestmark = pytest.mark.slow
+
 
 class OlderRecipe(Section):
     size: int = 1

@@ -387,3 +387,10 @@ def gauge(client: httpx.Client, name: str) -> float:
     """A number of the metrics."""
     lines = client.get("/metrics").text.splitlines()
     return float(next(line for line in lines if line.startswith(f"{name} ")).split()[1])
+
+
+def test_explain_shows_a_cluster_with_its_finished_answer(server):
+    candidates = [{"sample": i, "answer": text, "score": None, "cluster": 0} for i, text in enumerate(["2+3", "5"])]
+    body = {"question": "What is 2 + 3?", "candidates": candidates}
+    (cluster,) = httpx.post(f"{server.url}/v1/explain", json=body, timeout=300).json()["clusters"]
+    assert cluster["answer"] == cluster["forms"][1]["answer"]

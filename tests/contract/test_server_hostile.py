@@ -22,6 +22,8 @@ from tests.contract.test_server import gauge
 from tests.processes import HANGS_S, wait_until
 from tests.scripted_server import ScriptedServer
 
+pytestmark = pytest.mark.slow
+
 MARK = "QzHostileMark"
 JSON = {"content-type": "application/json"}
 CANDIDATES = [{"answer": "5", "score": 0.5}]

@@ -13,6 +13,8 @@ from tests.contract.test_server import events
 from tests.processes import HANGS_S
 from tests.scripted_server import ScriptedServer, scripted_server
 
+pytestmark = pytest.mark.slow
+
 SLOW = {"question": "sample 0.1", "n": 256, "strategy": "w.rr"}  # takes 26 s
 
 

@@ -21,6 +21,8 @@ from tests.scripted_models import Scripted
 from tests.scripted_server import ScriptedServer, scripted_server
 from tests.slow_job import descendants
 
+pytestmark = pytest.mark.slow
+
 CANDIDATES = [{"text": "so it is \\boxed{5}"}, {"text": "#### 6"}]
 BODIES: dict[str, dict[str, Any]] = {  # valid requests that each need a worker process
     "/v1/solve": {"question": "2 + 3", "n": 1},

@@ -57,6 +57,7 @@ def texts(completions):
     return sorted((c.request, c.sample, c.text, c.num_tokens, c.finish_reason) for c in completions)
 
 
+@pytest.mark.slow
 def test_slots_change_no_text(engine):
     slots, found = Slots(3), []
     for completion in engine.sample([replace(REQUEST, slots=slots)], PARAMS):
@@ -80,6 +81,7 @@ def test_cancelling_accounts_for_every_started_sample_and_starts_no_other(engine
             assert completion.text == whole[completion.sample].text
 
 
+@pytest.mark.slow
 def test_other_requests_go_on(engine):
     slots, found = Slots(2), []
     for completion in engine.sample([replace(REQUEST, slots=slots), replace(REQUEST, slots=Slots(5)), REQUEST], PARAMS):

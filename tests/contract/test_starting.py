@@ -3,6 +3,7 @@
 import time
 from pathlib import Path
 
+import pytest
 from starlette.testclient import TestClient
 
 from quorum.models import SamplingParams
@@ -19,6 +20,7 @@ def load_slowly() -> Models:
     return Models(sampler=ScriptedEngine(says), params=SamplingParams(temperature=1.0, max_tokens=33))
 
 
+@pytest.mark.slow
 def test_they_get_the_defaults_of_the_models(tmp_path: Path) -> None:
     settings = load_settings(None, {}, [f"history.url=sqlite:///{tmp_path}/solves.sqlite"])
     app = create_app(settings, load_slowly, history=SolveHistory.open(settings.history))

@@ -32,6 +32,7 @@ def test_laws_hold_for_formulas(name):
     assert [case for case in found if accepts(case) is not (name in KEEPING)] == []
 
 
+@pytest.mark.slow
 def test_laws_hold_for_real_references():
     unpublished_file("grading/references.jsonl.gz")
     problems = references()

@@ -3,7 +3,8 @@
 from fractions import Fraction
 from itertools import permutations
 
-from hypothesis import given
+import pytest
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from quorum.answers import Grade, cluster, grade
@@ -40,6 +41,7 @@ def test_spellings_of_a_fraction_are_equal_to_each_other_only(numerator: int, de
     assert set(cluster([forms[0], *spellings(neighbour)])[1:]) == {1}
 
 
+@pytest.mark.slow
 @given(st.text(max_size=60) | LATEX)
 def test_reflexive_and_never_raises(text: str) -> None:
     assert same(text, text)
@@ -103,3 +105,10 @@ def test_clusters_do_not_depend_on_order(answers: list[str | None], random) -> N
     labels, shuffled = cluster(answers), cluster([answers[i] for i in order])
     pairs = [(labels[i], shuffled[position]) for position, i in enumerate(order)]
     assert len(set(pairs)) == len({a for a, _ in pairs}) == len({b for _, b in pairs})
+
+
+@given(st.integers(-(10**18), 10**18))
+@example(2499999999999999)
+def test_a_whole_number_equals_itself_with_a_decimal_point(number: int) -> None:
+    assert same(f"{number}.0", str(number))
+    assert not same(f"{number}.0", str(number + 1))

@@ -125,6 +125,7 @@ def test_estimates_agree_with_counting_all_subsets(problem: GradedProblem, data:
             assert found.values[0] == pytest.approx(counted, rel=0, abs=allowed)
 
 
+@pytest.mark.slow
 @settings(max_examples=100)
 @given(graded(max_size=14, scores=st.one_of(st.none(), st.floats(0, 1))), st.integers(1, 6))
 def test_the_full_set_gives_the_selection_of_the_strategy(problem: GradedProblem, k: int) -> None:

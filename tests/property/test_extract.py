@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -71,6 +72,7 @@ def test_finds_the_same_markers_as_a_search_at_every_character(text: str) -> Non
     assert english_markers(text, text.translate(_OTHER_CASES).lower()) == searched
 
 
+@pytest.mark.slow
 def test_lower_case_agrees_with_ignorecase() -> None:
     """So searching lower-case text finds every marker that IGNORECASE finds, at the same position."""
     letters = "abcdefghijklmnopqrstuvwxyzéответ"

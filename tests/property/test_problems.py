@@ -16,6 +16,8 @@ from quorum.problems.arith.grammar import FAMILIES
 from quorum.problems.arith.pattern import ALL, END, MEN, WOMEN
 from quorum.problems.arith.story import MAX_ANSWER
 
+pytestmark = pytest.mark.slow
+
 CALCULATION = re.compile(r"(?:[^:]+: )?(\d+(?:\.\d+)?) ([-+*/]) (\d+(?:\.\d+)?) = (\d+(?:\.\d+)?)")
 OPERATIONS: dict[str, Callable[[Fraction, Fraction], Fraction]] = {
     "+": operator.add,

@@ -3,6 +3,7 @@
 import math
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -41,6 +42,7 @@ LINES = st.tuples(st.sampled_from(NAMES), EXPRESSIONS).map(" = ".join)
 PROGRAMS = st.lists(LINES, min_size=1, max_size=8).map("\n".join)
 
 
+@pytest.mark.slow
 @given(PROGRAMS)
 @settings(max_examples=500)
 def test_values_match_cpython(program: str) -> None:
@@ -59,11 +61,13 @@ def test_values_match_cpython(program: str) -> None:
         assert not is_number or repr(execution.answer) == repr(answer)
 
 
+@pytest.mark.slow
 @given(PROGRAMS)
 def test_states_match_the_traced_values(program: str) -> None:
     assert execute(program).states == tuple(state_of(variables.values()) for variables in trace(program))
 
 
+@pytest.mark.slow
 @given(PROGRAMS, st.integers(0, 8))
 def test_a_prefix_of_a_program_has_the_first_states(program: str, length: int) -> None:
     prefix = "\n".join(split(program)[:length])
@@ -79,6 +83,7 @@ def test_names_and_order_do_not_matter(values: list[Value], random: Any) -> None
     assert state_of([]) == EMPTY
 
 
+@pytest.mark.slow
 @given(st.lists(TOKENS, max_size=40).map("".join) | st.text(max_size=80))
 @settings(max_examples=500)
 def test_no_text_raises(text: str) -> None:
@@ -88,6 +93,7 @@ def test_no_text_raises(text: str) -> None:
     assert len(trace(text)) == len(execution.states)
 
 
+@pytest.mark.slow
 @given(st.lists(PROGRAMS | st.text(max_size=80), max_size=10), st.integers(1, 2))
 @settings(max_examples=30)
 def test_execute_many_matches_execute(sources: list[str], workers: int) -> None:

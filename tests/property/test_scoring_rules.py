@@ -3,6 +3,7 @@
 from dataclasses import replace
 from statistics import fmean
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -36,6 +37,7 @@ def chosen(drawn, seed=0, **options):
     return choose_answer(make_selector(SelectorOptions(**options), has_scores=True), samples)
 
 
+@pytest.mark.slow
 @settings(max_examples=1500)
 @given(st.sampled_from(sorted(STRATEGIES)), checked(), st.integers(1, 5), st.integers(0, 3))
 def test_exact_chooses_the_same_answer_as_all(strategy, drawn, k, seed):

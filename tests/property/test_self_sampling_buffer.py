@@ -2,6 +2,7 @@
 
 import itertools
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -44,6 +45,7 @@ def filled(samples: list[CheckedSample]) -> Buffer:
     return buffer
 
 
+@pytest.mark.slow
 @settings(max_examples=150)
 @given(st.lists(programs(), max_size=12))
 def test_what_always_holds(texts: list[str]) -> None:
@@ -61,6 +63,7 @@ def test_what_always_holds(texts: list[str]) -> None:
     assert buffer.beginnings[0].steps == ()
 
 
+@pytest.mark.slow
 @settings(max_examples=150)
 @given(st.lists(programs(), max_size=12))
 def test_the_map_has_the_intermediate_states_of_every_entry_and_nothing_else(texts: list[str]) -> None:
@@ -74,6 +77,7 @@ def test_the_map_has_the_intermediate_states_of_every_entry_and_nothing_else(tex
     assert buffer.states == expected
 
 
+@pytest.mark.slow
 @settings(max_examples=100)
 @given(st.lists(programs(), min_size=2, max_size=6), st.randoms(use_true_random=False))
 def test_the_order_of_samples_that_do_not_conflict_makes_no_difference(texts: list[str], rng: object) -> None:

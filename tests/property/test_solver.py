@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from random import Random
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -74,6 +75,7 @@ def test_a_sample_without_an_answer_never_wins(case: Case) -> None:
     assert solution.confidence is None or 0 <= solution.confidence <= 1
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(cases())
 def test_scoring_less_selects_the_same_answer(case: Case) -> None:

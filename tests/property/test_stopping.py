@@ -51,6 +51,7 @@ def decided(name: str, votes: Sequence[Vote], remaining: int, order: Order) -> b
     return is_decided(tally, STRATEGIES[name], remaining=remaining, k=2, top_n=3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", NAMES)
 @given(votes=VOTES, rest=st.lists(st.tuples(LABELS, SCORES), max_size=4), push=st.sampled_from(EXTREMES), order=ORDERS)
 @settings(max_examples=60)
@@ -106,6 +107,7 @@ def stops(rule: str, budget: int, streams: Iterator[tuple[int, ...]]) -> Iterato
                 break
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("probs", [(0.5, 0.5), (0.51, 0.49), (0.34, 0.33, 0.33)])
 def test_anytime_is_wrong_with_probability_delta_at_most(probs: tuple[float, ...]) -> None:
     length = 9 if len(probs) == 2 else 6
@@ -168,6 +170,7 @@ def test_a_new_cluster_gains_nothing_from_its_first_vote() -> None:
 RULES = tuple(map(parse_rule, ("lossless", "anytime:0.3", "budget:0.3", "beta:0.8", "share:0.6", "fixed:3")))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["maj1", "w.rr", SQUARE.name])
 @given(problems=st.lists(st.lists(st.tuples(LABELS, SCORES), min_size=9, max_size=9), min_size=1, max_size=5))
 @settings(max_examples=100)

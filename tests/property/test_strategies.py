@@ -3,6 +3,7 @@
 from random import Random
 from typing import NamedTuple
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -65,6 +66,7 @@ def test_more_samples_without_an_answer_change_nothing(name: str, given: Votes, 
     assert select(name, *given, k=k, top_n=k) == select(name, *with_more, k=k, top_n=k)
 
 
+@pytest.mark.slow
 @given(names, votes(), parameters)
 def test_duplicating_everything_keeps_the_winner(name: str, given: Votes, k: int) -> None:
     twice = [Candidate(2 * c.sample + copy, c.answer, c.score) for c in given.candidates for copy in (0, 1)]

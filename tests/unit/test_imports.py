@@ -46,6 +46,7 @@ def test_the_tripwire_is_felt(tripwire: Path) -> None:
     assert tripwire.exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments",
     [
@@ -66,6 +67,7 @@ def test_no_torch(tripwire: Path, arguments: tuple[str, ...]) -> None:
     assert not tripwire.exists()
 
 
+@pytest.mark.slow
 def test_every_import_is_of_a_declared_dependency() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     extras = [line for extra, lines in project["optional-dependencies"].items() if extra != "dev" for line in lines]

@@ -5,9 +5,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 SCRIPT = Path(__file__).parents[2] / "scripts" / "make-venv"
 
 
+@pytest.mark.slow
 def test_an_old_python_is_named_and_its_environment_replaced(tmp_path):
     venv = tmp_path / "a venv"
     for path in (tmp_path / "python3", venv / "bin" / "python", venv / "bin" / "pip", venv / "pyvenv.cfg"):

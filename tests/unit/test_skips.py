@@ -4,7 +4,10 @@ import os
 import subprocess
 import sys
 
+import pytest
 
+
+@pytest.mark.slow
 def test_only_listed_reasons_pass(tmp_path):
     (tmp_path / "test_a.py").write_text("import pytest\npytest.importorskip('not_installed')\n")
     (tmp_path / "test_b.py").write_text(

@@ -30,7 +30,9 @@ _CHOSEN = re.compile(
     r"(?:(?:[Oo]ption|[Cc]hoice) )?\(?(?P<letter>[A-K])(?:\)|(?=[.:]?\Z|[.:]\s))|\(?(?P<small>[a-j])\)"
 )
 # `C, 7`, `C (7)` and `C - 7`, but not `A, B or 7` and `C(7)`
-_BEFORE_VALUE = re.compile(r"(?P<letter>[A-K])(?:\s?[,;:，、（]|[\s\\,~]+[-–—(\[])(?!.*(?<![\w°\\])[A-K]\b)")
+_BEFORE_VALUE = re.compile(
+    r"(?P<letter>[A-K])(?:\s?[,;:，、（]|[\s\\,~]+[-–—(\[])(?!.*(?<![\w°\\])(?<!circ )(?!(?P=letter))[A-K]\b)"
+)
 # `(C) 42` and `C. Paris`, but not `(A) and (B)`
 _WITH_LETTER = re.compile(r"\(?(?P<letter>[A-K]|(?<=\()[a-d])[.:)]\s+(?!(?:and|or)\b|.*(?:[A-K]|\([a-e])\))\S")
 _NAMED_VALUE = re.compile(r"\((?P<letter>[A-K])\)\s+(?!(?:and|or)\b|.*[A-K]\))(?P<value>\S.{0,200})")

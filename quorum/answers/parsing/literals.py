@@ -168,12 +168,12 @@ def unrounded(value: fmpq, digits: int) -> fmpq | Callable[[], acb] | None:
     0.0833333333333333 is 1/12, 0.30000000000000004 is 3/10 and 4.123105625617661 is sqrt(17). A fraction needs at least
     12 digits and an irrational number 15, and the value must be so simple that fewer than one decimal in 10^5 matches
     one by chance. Shorter decimals, such as 33.3 or 0.8660254, are taken literally. The rounding errors of a float
-    are removed: 701306776.8820001 is 701306776.882.
+    are removed: 701306776.8820001 is 701306776.882. A whole number has none: 2499999999999999.0 stays.
 
     Returns:
         A fraction, a function that computes the irrational number at the working precision, or None.
     """
-    if digits < 12 or value == 0:
+    if digits < 12 or value.q == 1:
         return None
     last_place = fmpq(1) / fmpz(10) ** _decimal_places(value)
     # Allowed error: one unit in the last place if cut or rounded, more if printed from a float, else half a unit

@@ -189,6 +189,7 @@ def test_refuses_a_risk_outside_0_and_1(risk: float, guarantee: float) -> None:
         find_threshold(np.array([0.5]), np.array([True]), risk=risk, guarantee=guarantee)
 
 
+@pytest.mark.slow
 def test_applying_a_calibration_imports_only_numpy() -> None:
     program = (
         "import sys, quorum.evaluator.calibration\n"
@@ -198,6 +199,7 @@ def test_applying_a_calibration_imports_only_numpy() -> None:
     assert done.stdout == "set()\n"
 
 
+@pytest.mark.slow
 def test_loading_an_evaluator_imports_no_training_code() -> None:
     program = "import sys, quorum.evaluator.scoring\nprint([name for name in sys.modules if 'quorum.training' in name])"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)

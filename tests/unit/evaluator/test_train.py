@@ -118,6 +118,7 @@ def interrupt(monkeypatch: pytest.MonkeyPatch, *, after: tuple[int, ...]) -> Non
     monkeypatch.setattr("quorum.evaluator.train.save_checkpoint", save)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sections", [{}, WARM], ids=["plain", "warm-up"])
 def test_an_interrupted_run_resumes_with_the_same_bytes(
     make: Make, sections: Fields, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -133,6 +134,7 @@ def test_an_interrupted_run_resumes_with_the_same_bytes(
     assert losses(tmp_path / "cut") == losses(tmp_path / "whole")
 
 
+@pytest.mark.slow
 def test_a_run_that_began_with_unused_candidates_keeps_its_steps(
     make: Make, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -148,6 +150,7 @@ def test_a_run_that_began_with_unused_candidates_keeps_its_steps(
     assert weights[0] == weights[1] != (train(recipe, tmp_path / "new") / "model.safetensors").read_bytes()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("architecture", ["llama", "qwen2"])
 def test_added_layers_leave_the_model_as_it_is(make: Make, architecture: str, tmp_path: Path) -> None:
     run = {"max_steps": 2, "gradient_checkpointing": True}
@@ -162,6 +165,7 @@ def test_added_layers_leave_the_model_as_it_is(make: Make, architecture: str, tm
     assert AutoConfig.from_pretrained(again).num_hidden_layers == after.config.num_hidden_layers
 
 
+@pytest.mark.slow
 def test_added_layers_learn_the_same_from_states_of_any_size(make: Make, tmp_path: Path) -> None:
     """A model whose states are 16 times as large computes the same, because each layer normalizes them."""
     start = save_tiny_model(tmp_path / "start", max_position_embeddings=512, rms_norm_eps=1e-12)

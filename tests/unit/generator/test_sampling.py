@@ -551,6 +551,7 @@ sample_file(Seeded(), PROBLEMS, output, plan=PLAN)
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["rows.jsonl", "rows.jsonl.gz", "rows.parquet"])
 def test_killed_before_the_output_gets_its_name(name: str, tmp_path: Path) -> None:
     output = tmp_path / name
@@ -590,6 +591,7 @@ sample_file(Seeded(), PROBLEMS, Path(sys.argv[1]), plan=PLAN, on_completion=kill
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["rows.jsonl", "rows.jsonl.gz"])
 def test_killed_again_and_again(name: str, tmp_path: Path) -> None:
     """With kill -9 at every sixth sample, each run keeps the samples of earlier runs."""

@@ -26,6 +26,7 @@ def problem(number: int, *, share: float) -> GradedProblem:
 PROBLEMS = [problem(i, share=(0.6, 0.7, 0.9)[i % 3]) for i in range(600)]
 
 
+@pytest.mark.slow
 def test_confidence_is_the_probability_of_being_correct() -> None:
     found = calibrate(PROBLEMS, files=["a.jsonl"])
     vote = found.choices["maj1"]
@@ -40,6 +41,7 @@ def test_confidence_is_the_probability_of_being_correct() -> None:
     assert found.figures["calibrated"]["auroc_within"] == pytest.approx(found.figures["raw"]["auroc_within"])
 
 
+@pytest.mark.slow
 def test_a_stated_risk_is_kept_on_new_problems() -> None:
     """The true error rate at each share is known, so the risk on new problems needs no sample of them."""
     vote = calibrate(PROBLEMS, risks=[0.25]).choices["maj1"]

@@ -45,6 +45,7 @@ def ten_problems(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(demo, "DEMO_SAMPLES", tmp_path / "few.jsonl.gz")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("ten_problems")
 def test_without_embedded_models_it_is_the_report_of_its_rows(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
@@ -63,6 +64,7 @@ def test_without_embedded_models_it_is_the_report_of_its_rows(
     assert numbers[0] == numbers[1]
 
 
+@pytest.mark.slow
 def test_it_asks_a_server_and_ends_with_the_next_command(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:

@@ -97,6 +97,7 @@ def test_scores_like_transformers(kind: type[EmbeddedEvaluator]) -> None:
     assert scores == pytest.approx(expected, rel=1e-3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("question", "reason"),
     [
@@ -127,6 +128,7 @@ def test_declines_what_it_did_not_learn(question: str, reason: str | None) -> No
     assert found is None if reason is None else reason in (found or "")
 
 
+@pytest.mark.slow
 def test_few_questions_as_people_type_them_get_a_wrong_answer() -> None:
     """The questions are model-written, and the rules for declining were made with them."""
     lines = (Path(__file__).parents[2] / "golden" / "typed_questions.jsonl").read_bytes().splitlines()
@@ -137,6 +139,7 @@ def test_few_questions_as_people_type_them_get_a_wrong_answer() -> None:
     assert grades.count(True) >= 9
 
 
+@pytest.mark.slow
 def test_the_evaluator_neither_overrules_nor_calibrates_where_it_was_not_shown_to_help() -> None:
     solved = quorum.solve("What is 17 times 23?")
     assert (solved.answer, solved.strategy, solved.confidence_kind) == ("391", "maj1", "vote share")
@@ -151,5 +154,6 @@ def test_whoever_is_declined_gets_a_command_with_their_question(question: str) -
     assert shlex.split(command)[-5:] == ["solve", "--generator", "local", "--", question.strip()]
 
 
+@pytest.mark.slow
 def test_every_generated_story_has_a_learned_wording() -> None:
     assert [row.problem for row in arith_problems("test", limit=500) if not has_learned_wording(row.problem)] == []

@@ -81,6 +81,7 @@ def test_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     assert threads() == "1, or 1 for models below 50 million parameters (4 possible; chosen by a quick trial)"
 
 
+@pytest.mark.slow
 def test_json_output_imports_only_torch() -> None:
     program = (
         "import sys; from quorum.cli import main; main(['env', '--json']); "

@@ -10,6 +10,8 @@ import quorum
 from quorum.errors import ExplainedImportError, explained_imports, explanation
 from quorum.installation import install_command
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[3]
 
 

@@ -19,6 +19,8 @@ from quorum.training.fake_engine import FakeEngine
 from quorum.training.fake_tensors import FakeTensor, TensorCounter
 from tests.tiny_models import tiny_tokenizer
 
+pytestmark = pytest.mark.slow
+
 GIB = 2**30
 QWEN_7B = {
     "hidden_size": 3584,

@@ -10,6 +10,7 @@ NUMERICS = {"numpy", "scipy", *MODELS}
 HELP = "from quorum.cli import main\ntry: main({!r})\nexcept SystemExit: pass"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "unneeded"),
     [

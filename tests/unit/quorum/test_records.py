@@ -45,6 +45,7 @@ def test_lists_frames_and_datasets(expected: dict[tuple[str, int | None], float]
     assert values(ROWS) == values(iter(ROWS)) == values(DataFrame(ROWS)) == values(Dataset.from_list(ROWS)) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", ["response", "completion", "output"])
 @pytest.mark.parametrize("extra", [{}, {"id": range(len(ROWS))}, {"time": "2026-01-01"}], ids=str)
 def test_common_column_names(text: str, extra: dict[str, Any], expected: dict[tuple[str, int | None], float]) -> None:

@@ -68,6 +68,7 @@ def _planted(*, strength: float, num_problems: int = 60, seed: int = 0) -> tuple
 
 
 class TestFitting:
+    @pytest.mark.slow
     def test_finds_what_tells_solutions_of_one_problem_apart(self) -> None:
         values_MD, correct_M, group_M = _planted(strength=4.0)
         scores_M = held_out_scores(main_directions(values_MD), correct_M, group_M)
@@ -96,6 +97,7 @@ def _groups(num_problems: int = 40) -> list[CandidateGroup]:
 
 
 class TestTraining:
+    @pytest.mark.slow
     def test_a_trained_probe_loads_and_ranks_new_solutions(self, tmp_path: Path) -> None:
         model = save_tiny_model(tmp_path / "model", chat=True)
         trained = train_probe(_groups(), str(model), tmp_path / "probe", device="cpu")
@@ -107,6 +109,7 @@ class TestTraining:
         assert all(score is not None and score < correct for score in wrong)
         assert probe.score(new.problem, [""]) == [None]
 
+    @pytest.mark.slow
     def test_tells_how_long_reading_takes(self, tmp_path: Path) -> None:
         model, estimates = save_tiny_model(tmp_path / "model"), list[float]()
         train_probe(_groups(), str(model), tmp_path / "probe", device="cpu", on_estimate=estimates.append)
@@ -120,6 +123,7 @@ class TestTraining:
     def test_says_when_a_probe_is_of_no_use(self, interval: tuple[float, float], says: str) -> None:
         assert says in TrainedProbe({}, sum(interval) / 2, interval).summary
 
+    @pytest.mark.slow
     def test_training_again_reads_nothing_twice(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         model = save_tiny_model(tmp_path / "model")
         first = train_probe(_groups(), str(model), tmp_path / "probe", device="cpu")
@@ -133,6 +137,7 @@ class TestTraining:
         after = read_solutions(_groups(2), str(model), values, device="cpu").values_M
         assert not torch.allclose(before, after, atol=1e-2)
 
+    @pytest.mark.slow
     def test_a_probe_of_the_generator_reads_no_solution_again(self, tmp_path: Path) -> None:
         model = save_tiny_model(tmp_path / "model", chat=True)
         train_probe(_groups(), str(model), tmp_path / "probe", device="cpu")
@@ -155,6 +160,7 @@ class TestBadInput:
         with pytest.raises(InputError, match=r"only 20 of 20 problems .* about 10 more problems"):
             train_probe(_groups(20), "model", tmp_path)
 
+    @pytest.mark.slow
     def test_another_model_than_the_probe_learned_to_read(self, tmp_path: Path) -> None:
         model = save_tiny_model(tmp_path / "model")
         train_probe(_groups(), str(model), tmp_path / "probe", device="cpu")

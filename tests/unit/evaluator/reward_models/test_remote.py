@@ -22,6 +22,7 @@ SERVERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", SERVERS)
 def test_scores_are_those_of_the_model(kind: str) -> None:
     server = SERVERS[kind]

@@ -73,6 +73,7 @@ def assert_alike(one: tuple[float, Tensor], other: tuple[float, Tensor]) -> None
     torch.testing.assert_close(one[1], other[1], rtol=1e-3, atol=1e-5 * float(other[1].abs().max()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loss", LOSSES, ids=lambda loss: "+".join(loss))
 def test_split_problems_give_the_loss_and_gradient_of_whole_ones(
     loss: dict[str, Any], monkeypatch: pytest.MonkeyPatch
@@ -87,6 +88,7 @@ def test_split_problems_give_the_loss_and_gradient_of_whole_ones(
         assert_alike(whole, loss_and_gradient(model, tokenizer, loss, groups, **batch))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("splits_labels", [False, True])
 @pytest.mark.parametrize("architecture", ARCHITECTURES)
 @pytest.mark.parametrize("window_size", [16, 1024])

@@ -83,6 +83,7 @@ def test_a_call_that_cannot_be_read_goes_back_as_valid_json(arguments):
     assert turn.answers(["x"]) == [{"role": "tool", "tool_call_id": sent["id"], "content": "x"}]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keeps_special_tokens", [True, False])
 def test_recorded_calls_of_gpt_oss_are_read_and_written_back(keeps_special_tokens):
     num_calls = 0

@@ -124,6 +124,7 @@ def test_a_local_model_continues_its_text_and_each_sample_has_its_own_variables(
     assert ends == {(0, 0): "It is 7.", (0, 1): "It is 14.", (1, 0): "It is 21."}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "options"), [("samples.jsonl", []), ("samples.parquet", []), ("samples.jsonl", ["--workers", "1"])]
 )
@@ -158,6 +159,7 @@ def post(url, body):
         return json.load(response)
 
 
+@pytest.mark.slow
 def test_the_operator_turns_it_on_and_a_client_keeps_its_own_tools(server):
     with serving("--generator", server.url, "--run-code", "--n", "2") as url:
         assert post(f"{url}/solve", {"question": QUESTION})["answer"] == "42"

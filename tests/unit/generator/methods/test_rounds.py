@@ -68,6 +68,7 @@ def test_the_last_round_votes_and_agreement_ends_the_loop(method, num_parents):
     assert f"took {len(rounds) + 1} of 9 rounds, since the answers agree" in str(solved)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "options"), [("aggregate", []), ("refine", []), ("refine", ["--workers", "1"])], ids=str
 )
@@ -181,6 +182,7 @@ def test_wrong_options_are_refused(options, message):
         quorum.Solver(**options).solve(QUESTION)
 
 
+@pytest.mark.slow
 def test_the_server_runs_rounds_and_answers_from_the_last_whole_one_at_its_time_limit(server):
     with serving("--generator", server.url, "--method", "refine", "--rounds", "2", "--n", "6") as url:
         solved = post(f"{url}/solve", {"question": QUESTION, "return_candidates": True})
@@ -194,6 +196,7 @@ def test_the_server_runs_rounds_and_answers_from_the_last_whole_one_at_its_time_
         assert late["sample"] < 6
 
 
+@pytest.mark.slow
 def test_the_report_compares_rounds_with_a_vote_of_equal_cost(server, tmp_path, capsys):
     problems, rounds, plain = problem_file(tmp_path, 30), str(tmp_path / "rounds.jsonl"), str(tmp_path / "plain.jsonl")
     shared = ["sample", problems, "--generator", server.url]

@@ -171,6 +171,7 @@ def reference_loss(folder: Path, recipe: dict[str, Any]) -> float:
     return sum(losses) / len(losses)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("objective", ["mle-aug", "mml", "beta-mml"])
 def test_small_batches_add_up_to_the_same_step(objective: str, start: tuple[Path, dict[str, Any]], run: Path) -> None:
     folder, recipe = start

@@ -82,6 +82,7 @@ def test_a_model_trained_with_examples_is_asked_with_them(data: Path, tmp_path: 
     )
 
 
+@pytest.mark.slow
 def test_training_on_verdict_prompts_makes_a_likelihood_evaluator(data: Path, tmp_path: Path) -> None:
     sources = [{"path": str(data), "prompt": "verdict"}]
     model = train(recipe(data, data=sources), tmp_path / "run")
@@ -244,6 +245,7 @@ def test_refuses_test_problems_in_the_examples(data: Path, tmp_path: Path) -> No
         train(recipe(data, examples=str(test), disjoint_from=[str(test)]), tmp_path / "run")
 
 
+@pytest.mark.slow
 def test_an_interrupted_run_resumes_with_the_same_weights(
     data: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

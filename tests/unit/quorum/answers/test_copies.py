@@ -59,6 +59,7 @@ def test_no_copying_policy_is_rewarded(name):
     assert rewarded(COPYING[name], rows) == []
 
 
+@pytest.mark.slow
 def test_copying_earns_little_on_math():
     problems = list(read_problems([data_file("problems/math_test.jsonl.gz")]))
     assert all(len(rewarded(policy, problems)) <= 0.015 * len(problems) for policy in COPYING.values())

@@ -185,6 +185,7 @@ def test_works_in_threads() -> None:
     assert grades == [Grade.EQUAL] * len(questions)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", ["spawn", "forkserver"])
 def test_works_in_processes(method: str) -> None:
     with ProcessPoolExecutor(2, mp_context=get_context(method)) as pool:

@@ -26,6 +26,7 @@ print(1024 * (kilobytes("VmHWM:") - before))
 """
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_the_peak_is_at_most_a_fifth_above_the_weights(tmp_path):
     tiny, large = save_tiny_model(tmp_path / "tiny"), save_tiny_model(tmp_path / "large")

@@ -13,7 +13,10 @@ from tests.tiny_models import save_tiny_model, tiny_tokenizer
 from tests.unit.quorum.models.test_transformers_engine import PARAMS, REQUESTS, by_key
 from tests.unit.quorum.test_inference_memory import GIB, QWEN_7B
 
-pytestmark = [pytest.mark.gpu, pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a GPU")]
+pytestmark = [
+    pytest.mark.slow,
+    [pytest.mark.gpu, pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a GPU")],
+]
 
 
 def test_a_gpu_draws_the_samples_of_a_cpu(tmp_path):

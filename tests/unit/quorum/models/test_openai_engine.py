@@ -103,6 +103,7 @@ class TestEndpoints:
         assert not any(c.is_chat for c in engine.sample([self.CHAT], PARAMS))
         assert [body.get("prompt") for body in server.asked] == [None, *[REQUEST.prompt] * 3]
 
+    @pytest.mark.slow
     def test_a_server_without_chat_gets_plain_text_from_all_threads(self, server: TinyServer) -> None:
         server.serves_chat = False
         found = list(OpenAIEngine(server.url, MODEL).sample([replace(REQUEST, seeds=tuple(range(30)))], PARAMS))
@@ -242,6 +243,7 @@ class TestModels:
 
 
 class TestFaults:
+    @pytest.mark.slow
     @pytest.mark.parametrize("status", [408, 429, 500, 503])
     def test_temporary_errors_are_retried(self, server: TinyServer, status: int) -> None:
         expected = sampled(OpenAIEngine(server.url, MODEL))
@@ -263,12 +265,14 @@ class TestFaults:
         with pytest.raises(QuorumError, match=r"127.0.0.1:1/v1: cannot connect to the server"):
             sampled(engine)
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("body", INVALID_REPLIES)
     def test_invalid_replies_are_retried(self, server: TinyServer, body: str) -> None:
         expected = sampled(OpenAIEngine(server.url, MODEL))
         server.instead = [body] * 4
         assert sampled(OpenAIEngine(server.url, MODEL)) == expected
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("body", INVALID_REPLIES)
     def test_lasting_invalid_replies_are_shown(self, server: TinyServer, body: str) -> None:
         for chat in (None, True):

@@ -126,6 +126,7 @@ class TestBatches:
         assert 0 < ended < len(completions)
         assert widths.rows[-1] == len(completions) - ended
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("architecture", ARCHITECTURES)
     @pytest.mark.parametrize(("max_samples", "cache_tokens"), [(1, None), (7, None), (1000, 700), (1000, 1)])
     def test_texts_do_not_depend_on_the_batch_size(
@@ -169,6 +170,7 @@ class TestMemory:
     LONG = replace(PARAMS, max_tokens=50)
     REQUESTS = (Request(PROMPTS[0], tuple(range(24))), Request(PROMPTS[2], tuple(range(24, 30))))
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("temperature", [1.0, 0.05])  # at the lower one, rows with several samples are split
     def test_texts_that_outgrow_the_cache_are_preempted_and_unchanged(self, temperature, monkeypatch):
         model, params = loaded(), replace(self.LONG, temperature=temperature, presence_penalty=0.3)
@@ -182,6 +184,7 @@ class TestMemory:
         assert 550 < max(sizes) <= 600
         assert max(widths.columns) > max(completion.num_prompt_tokens for completion in whole.values())
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("architecture", ["llama", "lfm2"])
     def test_running_out_of_memory_retries_with_fewer_rows(self, architecture):
         model = loaded(architecture, **HYBRIDS.get(architecture, {}))

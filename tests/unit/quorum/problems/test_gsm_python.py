@@ -82,6 +82,7 @@ def test_copies_of_a_problem_stay_in_the_same_split() -> None:
     assert all(sides[row.id] == sides[f"{row.id}-copy"] for row in rows)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(DATA is None, reason="QUORUM_TEST_DATA is not set")
 def test_gsm8k_converts_about_as_well_as_in_the_paper() -> None:
     counts = Conversion()

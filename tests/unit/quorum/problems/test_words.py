@@ -16,7 +16,10 @@ from tests.public_sets import PROBLEMS
 FILES = {"asdiv": "asdiv.jsonl.gz", "svamp": "svamp.jsonl.gz", "gsm8k": "gsm8k_train.jsonl"}
 SPLITS = ("train", "validation", "test")
 
-pytestmark = pytest.mark.skipif(not (PROBLEMS / FILES["asdiv"]).exists(), reason="needs QUORUM_TEST_DATA")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(not (PROBLEMS / FILES["asdiv"]).exists(), reason="needs QUORUM_TEST_DATA"),
+]
 
 
 @cache

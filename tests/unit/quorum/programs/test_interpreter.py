@@ -58,6 +58,7 @@ def test_the_same_seed_gives_the_same_output():
     assert outputs(cell) == outputs(cell) != outputs(cell, seed=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("slow", ["while True: pass", "import time; time.sleep(99)", "7 ** 10 ** 8"])
 def test_a_slow_call_is_interrupted_and_the_state_survives(slow):
     _, interrupted, after = outputs("x = 5", f"print('begun')\n{slow}", "x", call_s=1.5)
@@ -66,6 +67,7 @@ def test_a_slow_call_is_interrupted_and_the_state_survives(slow):
     assert after == "5"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "fatal",
     [

@@ -104,6 +104,7 @@ def test_programs_cannot_reach_the_machine(hostile: str) -> None:
     assert not passes(f"{hostile}\n{SQUARE}", cpu_s=1)
 
 
+@pytest.mark.slow
 @needs_bubblewrap
 @pytest.mark.parametrize(
     "endless",

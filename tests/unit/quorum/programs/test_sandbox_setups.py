@@ -45,6 +45,7 @@ def test_a_pool_of_processes_is_refused_in_words():
     assert "cannot start processes" in output_of("import multiprocessing\nmultiprocessing.Pool(2)")
 
 
+@pytest.mark.slow
 @needs_bubblewrap
 @pytest.mark.parametrize(("limit", "works"), [("-t 50", True), ("-v 2000000", True), ("-v 90000", False)])
 def test_under_a_ulimit_the_check_runs_a_real_call(limit, works):

@@ -99,6 +99,7 @@ def test_long_streams_are_shared_with_this_process() -> None:
     assert os.getpid() in pids
 
 
+@pytest.mark.slow
 def test_map_reports_a_dying_worker() -> None:
     with pytest.raises(QuorumError, match="--workers 1"), Pool(2) as pool:
         list(pool.map(die, [1]))
@@ -120,6 +121,7 @@ def test_replaces_a_worker_that_dies_while_sending(tmp_path: Path) -> None:
         assert list(pool.each(die_once_while_sending, [tmp_path])) == [(tmp_path, True)]
 
 
+@pytest.mark.slow
 def test_gives_up_if_every_worker_dies() -> None:
     with pytest.raises(QuorumError, match="all workers died on the first 3 batches"), Pool(3) as pool:
         list(pool.each(die, [1] * 50))

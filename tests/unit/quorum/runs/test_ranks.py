@@ -14,6 +14,8 @@ from quorum.runs import gpus
 from quorum.runs.pool import Pool
 from quorum.runs.ranks import run_on_ranks
 
+pytestmark = pytest.mark.slow
+
 
 def all_pids():
     distributed.init_process_group("gloo")

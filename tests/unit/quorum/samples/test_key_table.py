@@ -24,6 +24,7 @@ def test_behaves_like_a_dict_of_first_rows(rows: list[tuple[tuple[str, int], int
             assert seen is (Seen.SAME if content == first_content else Seen.CONFLICT)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("samples", [1, 4, 3_000])
 @pytest.mark.parametrize("pages", [2, 10_000])
 def test_many_rows_in_any_order(samples: int, pages: int, monkeypatch: pytest.MonkeyPatch) -> None:

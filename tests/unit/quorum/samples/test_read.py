@@ -181,6 +181,7 @@ def test_unknown_fields_may_have_the_names_of_methods(tmp_path: Path) -> None:
     assert json.loads(row.to_json()) == canonical(0, **fields)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif("QUORUM_TEST_DATA" not in os.environ, reason="QUORUM_TEST_DATA is not set")
 def test_real_samples() -> None:
     files = sorted((Path(os.environ["QUORUM_TEST_DATA"]) / "samples").glob("*.jsonl.gz"))

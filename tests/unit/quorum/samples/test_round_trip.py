@@ -41,6 +41,7 @@ def rows(draw: st.DrawFn) -> Row:
     return Row.model_validate({**draw(UNKNOWN), **known})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", [".jsonl", ".jsonl.gz", ".parquet"])
 @settings(max_examples=60)
 @given(written=st.lists(rows(), min_size=1, max_size=8, unique_by=lambda row: row.key))

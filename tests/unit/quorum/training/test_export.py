@@ -55,6 +55,7 @@ def started(architecture: str, folder: Path, **options: Any) -> TrainingJob:
     return job(recipe_for(architecture, folder, **options), RunFolder(folder), this_process())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lora", [False, True])
 @pytest.mark.parametrize("architecture", ["gpt_neo", "qwen3_moe", "gemma3", "gpt_oss"])
 def test_a_dry_run_takes_the_step(architecture: str, lora: bool, tmp_path: Path) -> None:
@@ -66,6 +67,7 @@ def logits(model: Any) -> torch.Tensor:
         return model.eval()(input_ids=IDS).logits.float()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("architecture", "lora", "precision"),
     [

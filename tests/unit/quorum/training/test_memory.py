@@ -22,6 +22,8 @@ from quorum.training.dry_run import estimate
 from tests.gpu_peak import train_and_measure
 from tests.tiny_models import save_tiny_model
 
+pytestmark = pytest.mark.slow
+
 each_job = pytest.mark.parametrize("sized", JOBS, ids=lambda sized: sized.title)
 
 

@@ -115,6 +115,7 @@ def test_keeps_the_order_of_problems_from_one_line(tmp_path: Path) -> None:
     assert found == [row.id for row in rows]
 
 
+@pytest.mark.slow
 def test_workers_change_nothing(tmp_path: Path) -> None:
     path = write(tmp_path / "rows.jsonl")
     with Pool(2) as pool:

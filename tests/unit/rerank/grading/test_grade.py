@@ -329,6 +329,7 @@ def test_the_order_of_rows_changes_nothing(drawn: list[tuple[int, str | None]], 
     assert grade(shuffled) == grade(rows)
 
 
+@pytest.mark.slow
 def test_the_number_of_workers_changes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("quorum.reranking.grading.extract.ALONE_S", 0.0)
     rows = [

@@ -228,6 +228,7 @@ def held_out(demo: tuple[GradedProblem, ...]) -> list[GradedProblem]:
     return [problem for problem in demo if half_of(problem.problem.text) != SAVED_HALF]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("n", [1, 4, 16])
 def test_confidence_is_near_accuracy_on_real_samples(trained: Reranker, held_out: list[GradedProblem], n: int) -> None:
     found = []

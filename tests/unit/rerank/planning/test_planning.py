@@ -138,6 +138,7 @@ def without_texts(given: GradedProblem) -> GradedProblem:
     return replace(given, candidates=candidates)
 
 
+@pytest.mark.slow
 def test_without_texts_and_counts_plans_are_compared_by_samples() -> None:
     problems = [without_texts(one) for one in some_problems(40, scored=True)]
     plans = make_plans(problems, rates=Rates(price=1.0, speed=10.0), stops=[], ks=[2], top_ns=[2])
@@ -217,6 +218,7 @@ def share_above(accuracy: float, num_problems: int, num_plans: int, *, num_world
     return above / num_worlds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("accuracy", "num_problems", "num_plans"),
     [(0.94, 50, 1), (0.97, 100, 1), (0.985, 200, 1), (0.97, 100, 4), (0.95, 400, 5)],

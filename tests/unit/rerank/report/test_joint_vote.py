@@ -32,6 +32,7 @@ def joint(found: Graded) -> JointVote | None:
     return joint_vote(found.problems, model_accuracies(found.problems))
 
 
+@pytest.mark.slow
 def test_the_best_model_alone_beats_a_mixture_with_bad_ones() -> None:
     found = graded({"good": 0.8, "bad": 0.1, "worse": 0.1}, num_samples=5, same_error=True)
     compared = joint(found)

@@ -241,6 +241,7 @@ def test_a_formula_is_converted_once() -> None:
     assert len(formulas.entries) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", ["$" * 50_000, r"\(" * 50_000, r"\boxed{" * 20_000, r"\[$\(" * 20_000], ids=len)
 def test_long_runs_of_delimiters_stay_text(text: str) -> None:
     assert Formulas().segments(text) == [text]

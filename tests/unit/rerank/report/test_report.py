@@ -166,6 +166,7 @@ def test_more_values_of_k_do_not_change_the_other_p_values() -> None:
     assert ("w.rr", "maj1") in adjusted[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("answers", "scores", "text"),
     [
@@ -193,6 +194,7 @@ def test_counts_tied_votes() -> None:
     assert any(s.startswith("Majority vote is tied on 1 problem (25.0%).") for s in findings(report))
 
 
+@pytest.mark.slow
 def test_compares_scores_with_knowing_only_the_model() -> None:
     """The scores only recognize model m, whose samples are better."""
     answers = [["1", "2", "2"], ["1", "1", "2"], ["2", "1", "2"]] * 10
@@ -287,6 +289,7 @@ def test_json_markdown_and_page_agree() -> None:
         assert f"- {sentence}" in markdown
 
 
+@pytest.mark.slow
 def test_the_same_rows_give_the_same_bytes() -> None:
     first, second = misled(), misled()
     assert to_json(report_on(first)) == to_json(report_on(second))
@@ -367,6 +370,7 @@ def test_calibration_by_hand() -> None:
     assert quality.brier == pytest.approx((0.08**2 + 0.98**2 + 0.75**2 + 0) / 4)
 
 
+@pytest.mark.slow
 def test_intervals_of_score_quality_equal_recomputed_resamples() -> None:
     """Each resample again by hand, with scikit-learn, from the same stream."""
     from sklearn.metrics import roc_auc_score

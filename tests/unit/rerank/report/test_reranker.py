@@ -71,6 +71,7 @@ def test_says_why_it_is_left_out(size: tuple[int, int], why: str) -> None:
         quorum.compare(rows, rows, strategy="reranker")
 
 
+@pytest.mark.slow
 def test_compares_the_rerankers_of_two_runs(report: SampleReport, tmp_path: Path) -> None:
     report.save(tmp_path)
     plain = sums(30, 50, tells=False)

@@ -2,6 +2,8 @@
 
 import random
 
+import pytest
+
 import quorum
 from quorum.reranking.report.findings import findings
 
@@ -14,6 +16,7 @@ def rows_of(answers, expected=lambda problem: "1", **fields):
     ]
 
 
+@pytest.mark.slow
 def test_scores_that_rank_well_within_problems_are_not_called_useless():
     draw = random.Random(0)
 
@@ -28,6 +31,7 @@ def test_scores_that_rank_well_within_problems_are_not_called_useless():
     assert "does not help" in sentence(0)
 
 
+@pytest.mark.slow
 def test_scores_of_steps_suggest_the_other_way_to_reduce_them():
     table = [{"question": "1?", "gold": "1", "responses": ["#### 1", "#### 2"], "scores": [[0.9, 0.8], [0.1, 0.9]]}]
     assert "try `--step-score min`" in str(quorum.report(table))

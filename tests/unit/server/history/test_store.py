@@ -197,6 +197,7 @@ def test_the_last_page_has_no_cursor(engine: Engine) -> None:
     assert stored.list_solves(engine, owner="", limit=2)[1] is not None
 
 
+@pytest.mark.slow
 def test_pages_use_an_index(engine: Engine) -> None:
     """Neither a sort nor a scan of the table, however far back the page is."""
     for i in range(200):
@@ -323,6 +324,7 @@ def test_a_slow_database_does_not_block_the_event_loop(tmp_path: Path, monkeypat
     run(f"sqlite:///{tmp_path / 'solves.sqlite'}", work)
 
 
+@pytest.mark.slow
 def test_recovers_after_the_database_restarts(postgres: PostgresServer) -> None:
     async def work(history: SolveHistory) -> None:
         history.record(solve("before"))

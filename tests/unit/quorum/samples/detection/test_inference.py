@@ -92,6 +92,7 @@ UNCONFIRMED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", UNCONFIRMED)
 def test_the_first_printed_command_gives_the_report(
     name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
@@ -250,6 +251,7 @@ REPORTED = {  # problems, samples, Pass@1
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", REPORTED)
 def test_reported_files(name: str) -> None:
     path = unpublished_file(f"reported/files/{name}")

@@ -222,6 +222,7 @@ def test_several_tables_are_named(tmp_path: Path) -> None:
         grade_samples(path, records="direct")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", ["text", "no text", "lists"])
 def test_ids_that_start_again_for_each_data_set(layout: str, tmp_path: Path) -> None:
     """The second data set begins after the rows that decide which columns the file has."""

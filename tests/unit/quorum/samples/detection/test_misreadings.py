@@ -125,6 +125,7 @@ MISREAD = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", MISREAD)
 def test_layouts_that_are_easy_to_misread(layout: str, tmp_path: Path, capsys) -> None:
     assert accuracy_after_advice(save(tmp_path, MISREAD[layout]), capsys) == pytest.approx(ACCURACY)

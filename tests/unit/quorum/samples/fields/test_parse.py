@@ -35,6 +35,7 @@ def test_shown_keys_are_few_and_short() -> None:
     assert shown_keys({}) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("record", [{}, {"id": "p"}, {"id": "p", "sample": "x"}, {"samples": [{}]}])
 def test_messages_are_one_short_printable_line(record: dict[str, object], tmp_path: Path) -> None:
     """For unknown keys, a missing field, a wrong type, and a sample without text."""
