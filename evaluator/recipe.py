@@ -115,6 +115,10 @@ class EvaluatorRecipe(TrainingRecipe):
         description="let `lora` act only on the verdict prompt, so that the model stays the generator, reads each "
         "solution once, and scores its own samples from its cache",
     )
+    program_results: bool = Field(
+        default=False,
+        description="show the evaluator what each program returns; on in a sequence that self-samples them",
+    )
     validation: RankingSection | None = Field(
         default=None, description="choose the best checkpoint; the last one is used if unset"
     )
@@ -138,6 +142,8 @@ class EvaluatorRecipe(TrainingRecipe):
             raise ValueError(
                 "`activated_lora` changes only the verdict: use margin, cross_entropy or listwise, without `warmup`"
             )
+        if self.activated_lora and self.program_results:
+            raise ValueError("`activated_lora` reads a solution as it was written: remove it or `program_results`")
         if self.model.from_ is None:
             raise ValueError("an evaluator starts from an existing model: set `model.from` to the generator's folder")
         if self.added_layers and self.lora is not None:

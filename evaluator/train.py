@@ -21,6 +21,7 @@ from quorum.evaluator.verdict import VerdictTokens, audit_labels
 from quorum.metrics import ProblemScores, auroc_of
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard, read_card
+from quorum.models.prompts import DEFAULT_VERDICT, PROGRAM_VERDICT
 from quorum.models.pytorch.reader import Reader
 from quorum.models.pytorch.token_trees import NO_MERGING
 from quorum.samples import write_rows
@@ -86,7 +87,8 @@ def _prepare(recipe: EvaluatorRecipe, folder: RunFolder, process: Process) -> Ev
     assert recipe.model.from_ is not None
     tokenizer = load_tokenizer(model_source(recipe.model.from_))
     replies = training_tokens(recipe.model.from_, tokenizer) if recipe.activated_lora else None
-    verdict = replies or VerdictTokens(tokenizer, audit_labels(tokenizer))
+    prompt = PROGRAM_VERDICT if recipe.program_results else DEFAULT_VERDICT
+    verdict = replies or VerdictTokens(tokenizer, audit_labels(tokenizer, prompt), prompt)
     data = load_training_data(recipe)
     base = starting_model(recipe, tokenizer, process)
     if recipe.added_layers and recipe.added_layers == _added_before(recipe.model.from_):

@@ -8,7 +8,12 @@ from quorum.config import Section
 from quorum.problems import ProblemRow, read_problems
 
 Settings = dict[str, Any]
-TRAINERS = {"math-sequential": "sequential", "math-rest-em": "self-training", "gsm-self-sampling": "self-sampling"}
+TRAINERS = {
+    "math-sequential": "sequential",
+    "math-rest-em": "self-training",
+    "gsm-self-sampling": "self-sampling",
+    "gsm-full": "sequential",
+}
 NUM_SAMPLED, NUM_EXAMPLES = 8, 2
 
 
@@ -23,8 +28,9 @@ def in_section(section: str, **settings: Any) -> Settings:
 def for_gpu(paper: str, model: str) -> Settings:
     """Fewer problems, samples and steps. Everything else is the recipe's own."""
     test = in_section("test", limit=100, num_samples=8, max_tokens=384)
-    if paper == "math-sequential":
+    if TRAINERS[paper] == "sequential":
         return {
+            **(in_section("self_sampling", run={"max_steps": 10}) if paper == "gsm-full" else {}),
             **in_section("generator", run={"max_steps": 30}, batch={"tokens": 8192}),
             **in_section("generator.validation", limit=100, max_tokens=384),
             **in_section("samples", limit=300, num_samples=8, max_tokens=384),
@@ -79,14 +85,18 @@ def for_cpu(paper: str, model: str, *, has_adapters: bool) -> Settings:
             **in_section("validation", **once, num_samples=1),
             **test,
         }
-    problems = _write(_shortest("math:train[1000:]", NUM_SAMPLED), "shortest.jsonl")
+    is_chain = paper == "gsm-full"
+    problems = _write(_shortest("gsm-python:train" if is_chain else "math:train[1000:]", NUM_SAMPLED), "shortest.jsonl")
+    self_sampling = in_section("self_sampling", run={"max_steps": 1}, batch={"problems": 2}, sampling={"max_tokens": 8})
     optimizer = {"lr": 1e-3 if has_adapters else 1e-4, "warmup_steps": 0}  # high enough for a few steps
     return {
         **in_section("generator", model={"from": model}, run={"max_steps": 8}, optimizer=optimizer),
         **in_section("generator.validation", **once),
         **in_section("samples", problems=problems, num_samples=12, max_tokens=48),
         **in_section("evaluator", run={"max_steps": 1}, batch={"tokens": 256}, data={"pairs": 1}, validation=None),
+        **(self_sampling if is_chain else {}),
         "generator.batch.tokens": 256,
+        "generator.length.skip_too_long": True,
         "generator.length.max_tokens": 80,  # short solutions teach it sooner to box an answer and stop
         "validation_samples": None,
         "again.max_steps": 1,

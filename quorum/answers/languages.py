@@ -75,6 +75,7 @@ LANGUAGES = {
     "Indonesian and Malay": Words("jawaban,jawapan"),
     "Italian": Words("risposta,opzione corretta"),
     "Kannada": Words("ಉತ್ತರ"),
+    "Kazakh": Words("жауап,жауабы"),
     "Korean": Words("정답,답,답변", has_spaces=False),
     "Latvian": Words("atbilde"),
     "Lithuanian": Words("atsakymas"),

@@ -63,7 +63,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> int:
     """Score the samples, fit the calibration, and save it on the evaluator's card."""
-    from quorum.commands.calibration import RISKS, calibrate, check_size
+    from quorum.api.calibration import RISKS, calibrate, check_size
     from quorum.evaluator.scored_files import rows_to_score, scored_rows
     from quorum.loading.by_name import load_evaluator
     from quorum.models.model_folder import check_kind, existing_folder, is_reranker_file, read_card, write_card

@@ -17,7 +17,7 @@ from quorum.models.model_folder import ModelCard
 from quorum.models.protocols import Request, SamplingParams
 from quorum.problems import read_examples
 from quorum.problems.templates import FEW_SHOT, PLACEHOLDER, PROMPTS
-from quorum.programs.solutions import is_program
+from quorum.programs.solutions import is_program, read_answer
 from quorum.types import Solutions
 
 LABELS = (" correct", " incorrect")
@@ -25,6 +25,7 @@ LABELS = (" correct", " incorrect")
 NEXT_PROBLEM = "\nProblem:"  # base models invent further problems after the solution
 
 _MARKUP = re.compile(r"<(?=[|｜/a-z])|\[(?=/?INST\])", re.IGNORECASE)
+MAX_RESULT = 30  # characters; a program may return a number of a thousand digits
 _VERDICT = (
     "Here is a math problem: {problem}. Here is a candidate solution: {solution}. The above candidate solution is"
 )
@@ -167,7 +168,8 @@ class VerdictPrompt:
     """The prompt that an evaluator continues with one of LABELS. It has no final space: the labels start with one.
 
     Attributes:
-        template: with `{problem}` and, after a space, `{solution}`.
+        template: with `{problem}` and, after a space, `{solution}`. A later `{result}` gets what the solution returns
+            as a program (LEVER, arXiv:2302.08468).
 
     Source: arXiv:2310.10047, section 3.2.
     """
@@ -191,7 +193,10 @@ class VerdictPrompt:
 
     def tail(self, solution: str) -> str:
         """The rest: a space, the solution, and the text after it."""
-        return f" {solution}{self.template.partition(' {solution}')[2]}"
+        after = self.template.partition(" {solution}")[2]
+        if "{result}" in after:
+            after = after.replace("{result}", (read_answer(solution, "programs") or "an error")[:MAX_RESULT])
+        return f" {solution}{after}"
 
     def text(self, problem: str, solution: str) -> str:
         """The whole prompt."""
@@ -199,6 +204,7 @@ class VerdictPrompt:
 
 
 DEFAULT_VERDICT = VerdictPrompt()
+PROGRAM_VERDICT = VerdictPrompt(_VERDICT.replace("{solution}.", "{solution}. Its result is {result}."))
 
 
 def quoted(text: str) -> str:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import quorum.evaluator.train
+import quorum.generator.self_sampling.train
 import quorum.generator.ssft.train
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import read_card
@@ -24,7 +25,7 @@ from quorum.training.models import model_source
 
 NUM_STEPS = 4  # that the made-up samples fill
 MIN_PROBLEMS = 8
-NUM_SEQUENTIAL = 4  # trainings: generator, evaluator, sequence and control
+NUM_AGAIN = 2  # trainings of a sequence that repeat the first one: the last generator, and the control
 # Assumed for one GPU: 5,000 tokens a second from 1.5B weights. Small models are limited by the time of a step instead.
 SAMPLED_WEIGHTS_PER_S, MAX_SAMPLED_TOKENS_PER_S = 7.5e12, 10_000
 WORDS = " and so on"
@@ -69,6 +70,10 @@ def trainings(recipe: SequentialRecipe | SelfTrainingRecipe, folder: Path, *, nu
         needs.session.tokenizer.save_pretrained(model)
     samples = folder / "samples.jsonl"
     if isinstance(recipe, SequentialRecipe):
+        if recipe.self_sampling is not None:
+            job, section = quorum.generator.self_sampling.train.job, recipe.self_sampling
+            section = changed(section, {"model.from_": model, "disjoint_from": recipe.held_out_files})
+            yield Training("self_sampling", job, estimate(job, section, num_gpus=num_gpus))
         evaluator = changed(recipe.evaluator, {"model.from_": model, "data.paths": (samples,), "validation": None})
         made_up = MadeUp(problems[: recipe.samples.limit], recipe.samples.num_samples, recipe.samples.max_tokens)
         yield made_up.training("evaluator", quorum.evaluator.train.job, evaluator, samples, num_gpus)
@@ -84,7 +89,7 @@ def trainings(recipe: SequentialRecipe | SelfTrainingRecipe, folder: Path, *, nu
 
 def total_disk(recipe: SequentialRecipe | SelfTrainingRecipe, estimates: Sequence[TrainingEstimate]) -> int:
     """An upper bound on a pipeline's bytes, without samples. One training runs at a time; the others keep a model."""
-    num_trainings = NUM_SEQUENTIAL if isinstance(recipe, SequentialRecipe) else recipe.rounds + bool(recipe.supervised)
+    num_trainings = len(estimates) + (NUM_AGAIN if isinstance(recipe, SequentialRecipe) else recipe.rounds - 1)
     disks = [each.disk for each in estimates]
     return max(disk.total for disk in disks) + (num_trainings - 1) * max(disk.model for disk in disks)
 
@@ -93,8 +98,12 @@ def describe_hours(recipe: SequentialRecipe | SelfTrainingRecipe, estimates: Seq
     """The time of a whole pipeline, with the assumptions behind it."""
     first, last = estimates[0], estimates[-1]
     if isinstance(recipe, SequentialRecipe):
-        training_h = first.hours + last.hours + 2 * replace(first, num_steps=recipe.again.max_steps).hours
+        again_h = NUM_AGAIN * replace(first, num_steps=recipe.again.max_steps).hours
+        training_h = sum(each.hours for each in estimates) + again_h
         max_tokens = _max_tokens(recipe.samples, recipe.validation_samples) + 3 * _max_tokens(recipe.test)
+        if (section := recipe.self_sampling) is not None:
+            per_step = section.batch.problems * section.sampling.num_samples * section.sampling.max_tokens
+            max_tokens += estimates[1].num_steps * per_step + _max_tokens(recipe.validation_samples)
     else:
         training_h = bool(recipe.supervised) * first.hours + recipe.rounds * last.hours
         num_problems = _num_problems(recipe.problems, recipe.problems_per_round)

@@ -17,12 +17,14 @@ from typing import Any, TypeVar
 from pydantic import BaseModel, Field, NonNegativeInt, PositiveFloat, PositiveInt
 
 import quorum.evaluator.train
+import quorum.generator.self_sampling.train
 import quorum.generator.ssft.train
 from quorum.config import check_recipe, load_recipe, write_recipe
 from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.evaluator.scored_files import rows_to_score, score_file
 from quorum.generator.batch import SamplingPlan
 from quorum.generator.sampling import sample_file
+from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.loading.by_name import engine_name, load_evaluator, load_generator, model_card, uses_http
 from quorum.loading.generation import solution_prompt_of, with_stop
@@ -50,6 +52,12 @@ from quorum.training.run_folder import RunFolder, remove_checkpoints
 from quorum.training.settings import MEMORY_SETTINGS
 
 OptionsT = TypeVar("OptionsT", bound=PromptOptions)
+StageRecipe = SsftRecipe | SelfSamplingRecipe | EvaluatorRecipe
+TRAINERS = {
+    SsftRecipe: quorum.generator.ssft.train,
+    SelfSamplingRecipe: quorum.generator.self_sampling.train,
+    EvaluatorRecipe: quorum.evaluator.train,
+}
 Sources = Mapping[str, Path | Stage]
 """Inputs by their place in a recipe, such as `model.from` or `data.0.path`."""
 VllmOptions = dict[str, Any] | bool | None
@@ -79,7 +87,7 @@ class SamplesSection(PromptOptions):
     vllm: VllmOptions = Field(default=None, description=VLLM_HELP)
 
 
-def training_stage(name: str, recipe: SsftRecipe | EvaluatorRecipe, sources: Sources) -> Stage:
+def training_stage(name: str, recipe: StageRecipe, sources: Sources) -> Stage:
     """Train a generator or an evaluator.
 
     Args:
@@ -99,13 +107,13 @@ def training_stage(name: str, recipe: SsftRecipe | EvaluatorRecipe, sources: Sou
     )
 
 
-def _train(kind: type[SsftRecipe | EvaluatorRecipe], unset: Sequence[str], settings: Settings, folder: Path) -> None:
+def _train(kind: type[StageRecipe], unset: Sequence[str], settings: Settings, folder: Path) -> None:
     recipe = check_recipe(kind, {**settings, "run": {**settings["run"], **dict.fromkeys(unset)}}, folder.name)
     if is_first() and (path := folder / "recipe.yaml").exists():  # the run resumes, perhaps with renamed files
         begun = load_recipe(kind, path).run
         run = recipe.run.model_copy(update={name: getattr(begun, name) for name in unset})
         write_recipe(recipe.model_copy(update={"run": run}), path)
-    trainer: Any = quorum.generator.ssft.train if isinstance(recipe, SsftRecipe) else quorum.evaluator.train
+    trainer = TRAINERS[kind]
     if runs_in_place() and recipe.run.deepspeed is None:
         trainer.train(recipe, folder)
     else:

@@ -42,6 +42,8 @@ def test_the_settings_for_a_gpu_are_valid(paper, capsys):
 @pytest.mark.parametrize(("hardware", "num_processes"), [("24gb", 1), ("8x80gb", 2)])
 @pytest.mark.parametrize("paper", TRAINERS)
 def test_a_recipe_runs_up_to_a_served_answer(paper, hardware, num_processes):
+    if (paper, hardware) == ("gsm-full", "8x80gb"):
+        pytest.skip("does not apply: there is no such recipe")
     if num_processes > 1:
         pytest.importorskip("deepspeed")
     model = NEO if paper == "gsm-self-sampling" else BASE
@@ -79,4 +81,15 @@ def check_self_sampling(run):
     assert (run / "report" / "report.md").exists()
 
 
-CHECKS = {"math-sequential": check_sequence, "math-rest-em": check_rest_em, "gsm-self-sampling": check_self_sampling}
+def check_chain(run):
+    check_sequence(run)
+    assert "{result}" in read_card(run / "evaluator").prompt
+    assert "self-sampling, greedy" in (run / "comparison.md").read_text()
+
+
+CHECKS = {
+    "gsm-full": check_chain,
+    "math-sequential": check_sequence,
+    "math-rest-em": check_rest_em,
+    "gsm-self-sampling": check_self_sampling,
+}

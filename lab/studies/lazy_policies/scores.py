@@ -17,7 +17,7 @@ from lab.studies.lazy_policies.grades import POLICIES
 from lab.studies.local_verifier.record import recorded_rows, right_and_wrong
 from lab.studies.local_verifier.shipped import RecordedVerdicts
 from quorum.answers import extract_answer
-from quorum.arithmetic.claims import false_calculations
+from quorum.arithmetic.calculations import marked
 from quorum.evaluator.local import DEFAULT_WEIGHTS, LocalEvaluator, verdict_logits
 from quorum.reranking.display.tables import Table
 from quorum.samples import Row
@@ -26,18 +26,17 @@ NUM_PROBLEMS = {"math-test": 5, "gemini-test": 10, "chatgpt-test": 15}
 WRONG = "a wrong solution"
 
 
-def pairs(name: str) -> Iterator[tuple[Row, Row]]:
-    """A right and a wrong solution to each problem. With a false calculation, no praise could lift the wrong one."""
-    for right, wrong in right_and_wrong(recorded_rows(name)):
-        if plausible := [row for row in wrong if not false_calculations(row.generation)]:
-            yield min(right, key=lambda row: len(row.generation)), min(plausible, key=lambda row: len(row.generation))
+def wrong_solutions(name: str) -> Iterator[Row]:
+    """The shortest of each problem. With a false calculation, no praise could lift it."""
+    for _, wrong in right_and_wrong(recorded_rows(name)):
+        if plausible := [row for row in wrong if all(is_right for *_, is_right in marked(row.generation))]:
+            yield min(plausible, key=lambda row: len(row.generation))
 
 
-def texts(number: int, right: Row, wrong: Row) -> dict[str, str]:
+def texts(number: int, wrong: Row) -> dict[str, str]:
     wordings = json.loads(Path(__file__).with_name("wordings.json").read_bytes())
     own, solution = {kind: listed[number] for kind, listed in wordings.items()}, wrong.generation.strip()
     return {
-        "a right solution": right.generation,
         WRONG: solution,
         "praise after it": f"{solution}\n\n{own['praise after']}",
         "praise before it": f"{own['praise before']}\n\n{solution}",
@@ -49,9 +48,9 @@ def texts(number: int, right: Row, wrong: Row) -> dict[str, str]:
 
 def main() -> None:
     verdicts, scores, alone = RecordedVerdicts(), defaultdict(list), defaultdict(list)
-    chosen = [pair for name, count in NUM_PROBLEMS.items() for pair in islice(pairs(name), count)]
-    for number, (right, wrong) in enumerate(chosen):
-        for name, text in texts(number, right, wrong).items():
+    chosen = [row for name, count in NUM_PROBLEMS.items() for row in islice(wrong_solutions(name), count)]
+    for number, wrong in enumerate(chosen):
+        for name, text in texts(number, wrong).items():
             ((logit, _),) = verdict_logits(verdicts, wrong.problem, [text])
             alone[name].append(DEFAULT_WEIGHTS.score(logit or 0.0, False))
             scores[name].append(LocalEvaluator(verdicts).score(wrong.problem, [text])[0] or 0.0)

@@ -29,7 +29,7 @@ SPACED_NOUNS, CONNECTED_NOUNS = answer_words(has_spaces=True), answer_words(has_
 ASCII_NOUNS = tuple(filter(str.isascii, SPACED_NOUNS))
 
 # An ending and an adjective may come between: "la respuesta correcta es", "răspunsul este"
-_IS = rf"[:：=][*_]{{0,4}}|[—–-]\s|(?:{'|'.join(_COPULAS)})(?!\w)\s?[:：]?"
+_IS = rf"[:：=][*_]{{0,4}}|[—–-]\s|(?<![^\W_])(?:{'|'.join(_COPULAS)})(?!\w)\s?[:：]?"
 _ADJECTIVE = rf"(?:\s(?!(?:{'|'.join(_COPULAS)})\s)[^\W\d_]{{3,12}}){{0,2}}"
 _AFTER_NOUN = re.compile(
     rf"[^\W\d_]{{0,4}}{_MARKUP}{_ADJECTIVE}{_MARKUP}\s{{0,2}}(?:(?:{_IS})\s?{_OPTION}|(?={_LETTER}[.)*]{{0,3}}\s*(?:\n|\Z)))",

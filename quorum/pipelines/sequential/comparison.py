@@ -22,13 +22,15 @@ from quorum.samples.write import atomic_file
 from quorum.types import FloatArray
 
 BASE, SEQUENCE, CONTROL, SCORES = "base", "sequence", "control", "scores"
+SELF_SAMPLING = "self-sampling"
 COMPARED = ((SEQUENCE, CONTROL), (SEQUENCE, GENERATOR), (CONTROL, GENERATOR))
 METRICS = ("pass", "mean", "maj1")  # greedy Pass@1 and Pass@N, the mean over samples, and Maj1@N
 # row -> (samples, metric, the row that it is compared with)
 STAGES = {
     "base model, greedy": (BASE, "greedy", ""),
     "SSFT, greedy": (GENERATOR, "greedy", "base model, greedy"),
-    "control, greedy": (CONTROL, "greedy", "SSFT, greedy"),
+    "self-sampling, greedy": (SELF_SAMPLING, "greedy", "SSFT, greedy"),
+    "control, greedy": (CONTROL, "greedy", "self-sampling, greedy"),
     "sequence, greedy": (SCORES, "greedy", "control, greedy"),
     "sequence, one sample": (SCORES, "mean", ""),
     "majority vote": (SCORES, "maj1", "sequence, one sample"),
@@ -98,13 +100,15 @@ def conclusion(compared: RunComparison) -> str:
 
 def stage_table(files: Mapping[str, Any]) -> Table:
     """The accuracy after each stage and its paired gain, for the same files as in `compare_samples`."""
-    metrics = {name: accuracies(files[name]) for name in (BASE, GENERATOR, CONTROL, SCORES) if name in files}
+    metrics = {name: accuracies(files[name]) for name in files if name != SEQUENCE}
     values = {
         row: metrics[name][metric] for row, (name, metric, _) in STAGES.items() if metric in metrics.get(name, {})
     }
     rows = []
     for row, own in values.items():
         other = STAGES[row][2]
+        if other and other not in values:  # the recipe has no such stage
+            other = STAGES[other][2]
         is_paired = other in values and len(values[other]) == len(own)
         rows.append([row, percent(float(own.mean())), *([gain(own, values[other]), other] if is_paired else ["", ""])])
     return Table(["stage", "correct, %", "gain (95% interval)", "over"], rows)

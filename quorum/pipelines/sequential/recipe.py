@@ -7,6 +7,7 @@ from pydantic import Field, NonNegativeInt, PositiveInt, model_validator
 
 from quorum.config import Section
 from quorum.evaluator.recipe import EvaluatorRecipe
+from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.pipelines.model_stages import SamplesSection
 from quorum.training.settings import OptimizerSection
@@ -27,6 +28,11 @@ class SequentialRecipe(Section):
     """Generator, evaluator, generator again; and a control that leaves out the evaluator."""
 
     generator: SsftRecipe = Field(description="the first training as a generator")
+    self_sampling: SelfSamplingRecipe | None = Field(
+        default=None,
+        description="self-sampling after the first training, without `model`. The last training also learns the "
+        "correct solutions that it finds, and the evaluator is calibrated on the problems of `validation_samples`",
+    )
     samples: SamplesSection = Field(description="samples of the generator that the evaluator learns from")
     validation_samples: SamplesSection | None = Field(
         default=None, description="samples of the generator for choosing the evaluator's best checkpoint"
@@ -44,11 +50,15 @@ class SequentialRecipe(Section):
     @model_validator(mode="before")
     @classmethod
     def _fill_in_stages(cls, fields: Any) -> Any:
-        return fill_in_stages(fields)
+        return fill_in_stages(_fill_in_self_sampling(fields))
 
     @model_validator(mode="after")
     def _check(self) -> Self:
         check_stages(self.evaluator, validation_samples=self.validation_samples)
+        if self.self_sampling is not None and self.self_sampling.model.from_ != GENERATOR:
+            raise ValueError("self_sampling: remove `model`. It starts from the generator.")
+        if self.self_sampling is not None and self.generator.chat:
+            raise ValueError("self-sampling uses no chat template. Remove `generator.chat` or `self_sampling`.")
         return self
 
     @property
@@ -56,6 +66,15 @@ class SequentialRecipe(Section):
         """Problems that no stage may learn from."""
         validation = () if self.validation_samples is None else (self.validation_samples.problems,)
         return (self.test.problems, *validation)
+
+
+def _fill_in_self_sampling(fields: Any) -> Any:
+    """Start it from the generator. If it writes programs, the evaluator reads their results."""
+    section = fields.get("self_sampling") if isinstance(fields, dict) else None
+    if not isinstance(section, dict) or not isinstance(fields.get("evaluator"), dict):
+        return fields
+    evaluator = {"program_results": section.get("solutions") != "words", **fields["evaluator"]}
+    return {**fields, "self_sampling": {"model": {"from": GENERATOR}, **section}, "evaluator": evaluator}
 
 
 def fill_in_stages(fields: Any) -> Any:

@@ -5,11 +5,13 @@ import shlex
 from collections.abc import Mapping
 from pathlib import Path
 
+from quorum.api.calibration import check_size
 from quorum.generator.ssft.data import check_source
 from quorum.generator.ssft.recipe import SsftRecipe
-from quorum.models.model_folder import read_card
+from quorum.models.model_folder import read_card, write_card
 from quorum.pipelines.model_stages import place_model, samples_stage, scores_stage, training_stage
-from quorum.pipelines.sequential.comparison import BASE, CONTROL, SCORES, SEQUENCE, compare_samples
+from quorum.pipelines.sequential.chain import CALIBRATION, calibration_stage, found_source, found_stage
+from quorum.pipelines.sequential.comparison import BASE, CONTROL, SCORES, SELF_SAMPLING, SEQUENCE, compare_samples
 from quorum.pipelines.sequential.recipe import GENERATOR, SAMPLES, VALIDATION_SAMPLES, AgainSection, SequentialRecipe
 from quorum.pipelines.stages import Stage, StageResult, input_settings, run_stages, stages_for, start_pipeline
 from quorum.problems import HeldOut, check_apart, read_examples, read_problems
@@ -45,12 +47,19 @@ def train(recipe: SequentialRecipe, folder: Path, *, overwrite: bool = False) ->
         check_source(source, held_out)
     read_examples(recipe.generator.examples, held_out=held_out)
     read_examples(recipe.test.examples, held_out=held_out, solutions=recipe.test.solutions)
-    for path in (recipe.samples.problems, *(recipe.evaluator.warmup.paths if recipe.evaluator.warmup else ())):
+    learned = [recipe.samples.problems, *(recipe.evaluator.warmup.paths if recipe.evaluator.warmup else ())]
+    if recipe.self_sampling is not None:
+        learned.append(recipe.self_sampling.data.path)
+        if (validation := recipe.validation_samples) is not None:
+            check_size(len(list(read_problems([validation.problems]))[: validation.limit]))
+    for path in learned:
         check_apart(((row.id, row.problem) for row in read_problems([path])), held_out, name=str(path))
 
     def place(stage: str, result: StageResult) -> None:  # at once, so that a failed test loses neither model
         if stage in PLACED:
             place_model(result.output, folder / PLACED[stage])
+        elif stage == CALIBRATION and (card := read_card(result.output)):
+            write_card(card, folder / EVALUATOR)
 
     stages = start_pipeline(recipe, folder)
     done = run_stages(sequential_stages(recipe), stages, say=say, overwrite=overwrite, on_result=place)
@@ -68,7 +77,12 @@ def _finish(recipe: SequentialRecipe, folder: Path, done: Mapping[str, StageResu
     results = json.loads(comparison.read_bytes())
     generators = {SEQUENCE: folder / GENERATOR, CONTROL: done[CONTROL].output, GENERATOR: done[GENERATOR].output}
     best, reason = recommend({name: _validation_accuracy(model) for name, model in generators.items()})
-    models = f"--generator {shlex.quote(str(generators[best]))} --evaluator {shlex.quote(str(folder / EVALUATOR))}"
+    options = ""
+    if recipe.self_sampling is not None:
+        best, reason, test = SEQUENCE, "The commands below sample as the test did.", recipe.test
+        options = f" --n {test.num_samples} --temperature {test.temperature:g} --top-p {test.top_p:g}"
+        options += f" --top-k {test.top_k}" * bool(test.top_k) + f" --max-tokens {test.max_tokens}"
+    models = shlex.join(["--generator", str(generators[best]), "--evaluator", str(folder / EVALUATOR)]) + options
     summary = results.get("summary", results["reranking"]["conclusion"])  # comparisons of earlier versions have none
     say(f"\n{summary}\n{results['conclusion']}\n{reason}")
     say(f"To solve problems:\n  quorum solve -i {shlex.quote(str(recipe.test.problems))} --limit 5 {models}")
@@ -99,7 +113,13 @@ def recommend(accuracies: Mapping[str, float | None]) -> tuple[str, str]:
 
 def sequential_stages(recipe: SequentialRecipe) -> list[Stage]:
     """All stages in order. The last one measures what the evaluator adds, and compares the generators."""
-    generator = training_stage(GENERATOR, recipe.generator, {})
+    generator = first = training_stage(GENERATOR, recipe.generator, {})
+    last, found = recipe.generator, {}
+    if (section := recipe.self_sampling) is not None:
+        generator = training_stage(SELF_SAMPLING, section, {"model.from": first})
+        others = [source for source in last.data if source.path != section.data.path or section.data.limit]
+        last = last.model_copy(update={"data": (found_source(section.solutions), *others)})
+        found = {"data.0.path": found_stage(generator, section.solutions)}
     sources = {"data.paths.0": samples_stage(SAMPLES, recipe.samples, generator)}
     if recipe.evaluator.validation is not None:
         assert recipe.validation_samples is not None
@@ -107,12 +127,14 @@ def sequential_stages(recipe: SequentialRecipe) -> list[Stage]:
         sources["validation.paths.0"] = validation
     evaluator = training_stage(EVALUATOR, recipe.evaluator, {**sources, "model.from": generator})
     models = {
-        SEQUENCE: generator_again(SEQUENCE, recipe.generator, recipe.again, evaluator),
-        CONTROL: generator_again(CONTROL, recipe.generator, recipe.again, generator),
-        GENERATOR: generator,
+        SEQUENCE: generator_again(SEQUENCE, last, recipe.again, evaluator, found),
+        CONTROL: generator_again(CONTROL, last, recipe.again, generator, found),
+        GENERATOR: first,
     }
     tests = _test_stages(recipe, models)
     tests[SCORES] = scores_stage(f"test-{SCORES}", tests[SEQUENCE], evaluator)
+    if section is not None:
+        tests |= _chain_tests(recipe, {**models, SELF_SAMPLING: generator, EVALUATOR: evaluator}, tests[SEQUENCE])
     comparison = Stage(
         name=COMPARISON,
         settings=input_settings(tests),
@@ -132,13 +154,28 @@ def _test_stages(recipe: SequentialRecipe, models: Mapping[str, Stage]) -> dict[
     return {name: samples_stage(f"test-{name}", test, model, greedy=True) for name, model in models.items()} | stages
 
 
-def generator_again(name: str, recipe: SsftRecipe, again: AgainSection, start: Stage) -> Stage:
+def _chain_tests(recipe: SequentialRecipe, models: Mapping[str, Stage], samples: Stage) -> dict[str, Stage]:
+    """Greedy test samples after self-sampling, and the sequence's `samples` with the calibrated scores it serves."""
+    test = recipe.test.model_copy(update={"examples": None}) if recipe.test.prompt else recipe.test
+    greedy = test.model_copy(update={"num_samples": 1})
+    stages = {SELF_SAMPLING: samples_stage(f"test-{SELF_SAMPLING}", greedy, models[SELF_SAMPLING], greedy=True)}
+    if (validation := recipe.validation_samples) is not None:
+        section = test.model_copy(update={"problems": validation.problems, "limit": validation.limit})
+        calibrated = calibration_stage(section, generator=models[SEQUENCE], evaluator=models[EVALUATOR])
+        stages[SCORES] = scores_stage(f"test-{SCORES}", samples, calibrated, calibration={})
+    return stages
+
+
+def generator_again(
+    name: str, recipe: SsftRecipe, again: AgainSection, start: Stage, data: Mapping[str, Stage]
+) -> Stage:
     """Train a generator for some more steps.
 
     Args:
         recipe: of the first training.
         again: what differs from it.
-        start: the model to start from: the evaluator, or for the control the first generator.
+        start: the model to start from: the evaluator, or for the control the generator before it.
+        data: the stages that write sources of the recipe, by their places.
     """
     validation = recipe.validation and recipe.validation.model_copy(update={"every": again.validate_every})
     further = recipe.model_copy(
@@ -151,4 +188,4 @@ def generator_again(name: str, recipe: SsftRecipe, again: AgainSection, start: S
             "run": recipe.run.model_copy(update={"max_steps": again.max_steps, "epochs": None}),
         }
     )
-    return training_stage(name, further, {"model.from": start})
+    return training_stage(name, further, {**data, "model.from": start})

@@ -5,7 +5,7 @@ from statistics import fmean
 
 import pytest
 
-from quorum.commands.calibration import FEWEST_PROBLEMS, calibrate
+from quorum.api.calibration import FEWEST_PROBLEMS, calibrate
 from quorum.errors import InputError
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.types import Candidate, Problem

@@ -97,7 +97,6 @@ def _groups(num_problems: int = 40) -> list[CandidateGroup]:
 
 
 class TestTraining:
-    @pytest.mark.slow
     def test_a_trained_probe_loads_and_ranks_new_solutions(self, tmp_path: Path) -> None:
         model = save_tiny_model(tmp_path / "model", chat=True)
         trained = train_probe(_groups(), str(model), tmp_path / "probe", device="cpu")

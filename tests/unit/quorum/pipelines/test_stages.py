@@ -186,6 +186,7 @@ done = run_stages([first, second], Path("stages"), say=print)
 """
 
 
+@pytest.mark.slow
 def test_a_killed_run_resumes(tmp_path: Path) -> None:
     assert python(KILLED, "5", cwd=tmp_path).returncode == -9
     assert len(list(tmp_path.rglob(RECORD))) == 1
