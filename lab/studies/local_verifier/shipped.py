@@ -49,7 +49,7 @@ class RecordedVerdicts:
 
 def shipped_gain(rows: Sequence[Row]) -> str:
     """The weighted vote over the majority vote. A solution that loses a remark needs a new verdict."""
-    logits, evaluator = trained_logits(SHIPPED), LocalEvaluator(RecordedVerdicts())
+    logits, evaluator = trained_logits(SHIPPED), LocalEvaluator(RecordedVerdicts(), DEFAULT_WEIGHTS)
 
     def score(row: Row) -> float | None:
         text, logit = without_remarks(without_thinking(row.generation)), logits[verdict_key(row)]

@@ -7,7 +7,7 @@ import torch
 
 from quorum.errors import InputError
 from quorum.models import loading
-from quorum.models.loading import load_model
+from quorum.models.loading import evaluator_precision, load_model
 from quorum.models.model_folder import ModelCard
 from tests.tiny_models import save_tiny_model
 
@@ -103,3 +103,11 @@ def test_no_such_model_on_the_hub(monkeypatch: pytest.MonkeyPatch) -> None:
         load_model("nobody/here")
     with pytest.raises(InputError, match="no model named 'not a name' was found locally or on Hugging Face"):
         load_model("not a name")
+
+
+@pytest.mark.parametrize(("kind", "precision"), [("llama", "fp16"), ("gemma3_text", "bf16")])
+def test_an_old_gpu_takes_fp16_unless_the_model_overflows_it(kind, precision, tmp_path, monkeypatch):
+    (tmp_path / "config.json").write_text(f'{{"model_type": "{kind}"}}')
+    monkeypatch.setattr("torch.cuda.device_count", lambda: 1)
+    monkeypatch.setattr("torch.cuda.is_bf16_supported", lambda **_: False)
+    assert evaluator_precision(str(tmp_path), "cuda") == precision

@@ -15,7 +15,8 @@ from tests.unit.quorum.test_inference_memory import GIB, QWEN_7B
 
 pytestmark = [
     pytest.mark.slow,
-    [pytest.mark.gpu, pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a GPU")],
+    pytest.mark.gpu,
+    pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a GPU"),
 ]
 
 
