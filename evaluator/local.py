@@ -29,15 +29,16 @@ class Weights(NamedTuple):
 
 RAW = Weights(0.0, 1.0, 0.0)
 # `python -m lab.studies.local_verifier` fits the weights and compares thresholds, on validation problems.
-DEFAULT_WEIGHTS = Weights(6.39, 0.91, -4.38)
+DEFAULT_WEIGHTS = Weights(6.83, 0.96, -4.68)
 MIN_SCORE = 0.3
+CORRECTION_ODDS = 175.0  # a recalculated sample keeps the verdict on its original, which is still in the cache
 # The verifier learned only from worked solutions, and approves a text in which it finds no mistake.
 MAX_SCORES: dict[Effort, float] = {"no answer": 0.05, "bare answer": 0.5, "worked": 1.0}
 
 
 def local_score(problem: str, text: str, logit: float, weights: Weights) -> float:
     """The score of a text that got this verdict. Texts without work keep their order among themselves."""
-    score = weights.score(logit, bool(false_calculations(text)))
+    score = weights.score(logit, bool(false_calculations(text, problem)))
     return score if weights == RAW else score * MAX_SCORES[effort(text, problem)]
 
 
@@ -50,6 +51,7 @@ class LocalEvaluator:
     waits_for_samples: bool = False
     num_tokens: int = field(default=0, init=False)
     min_score = MIN_SCORE
+    correction_odds = CORRECTION_ODDS
 
     @property
     def name(self) -> str:

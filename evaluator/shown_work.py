@@ -10,6 +10,7 @@ Effort = Literal["no answer", "bare answer", "worked"]
 
 _SENTENCE_START = re.compile(
     r"(?<=[.!?])(?= {1,4}[^\sa-z\d\\=+*/-])|(?<=[}\]])(?= (?:I|We|This|The|It|All) )|(?<=[。！\n])"
+    r"|(?<=[a-z]{4}[.!])(?= [\d\\])"
 )
 _WORD = re.compile(r"(?<![\\\w{])[^\W\d_]{2}|[✅✓✔]")
 _MATHEMATICS = re.compile(r"\d|[=\\$]")

@@ -27,6 +27,15 @@ class Problem:
 
 
 @dataclass(frozen=True, slots=True)
+class Correction:
+    """A number that recalculation has replaced. `start` is its place in the corrected solution, in characters."""
+
+    start: int
+    written: str
+    corrected: str
+
+
+@dataclass(frozen=True, slots=True)
 class Candidate:
     """One sampled solution to a problem.
 
@@ -48,6 +57,7 @@ class Candidate:
         columns: other numbers in the sample's row by name, such as the scores of further reward models.
         round: from 0. Samples of later rounds have read earlier ones, so they are not independent.
         parents: the samples that it has read.
+        corrections: made by recalculation. `generation` and `answer` then have the corrected numbers.
     """
 
     sample: int
@@ -67,3 +77,12 @@ class Candidate:
     is_literal: bool = False
     round: int = 0
     parents: tuple[int, ...] = ()
+    corrections: tuple[Correction, ...] = ()
+
+    @property
+    def original(self) -> str:
+        """The solution as the model wrote it."""
+        text = self.generation
+        for one in reversed(self.corrections):
+            text = text[: one.start] + one.written + text[one.start + len(one.corrected) :]
+        return text

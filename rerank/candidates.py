@@ -16,6 +16,7 @@ from quorum.answers.policy import Policy
 from quorum.errors import InputError
 from quorum.programs.solutions import read_solution
 from quorum.reranking.clusters import Cluster, Order, build_clusters
+from quorum.reranking.recalculation import recalculated
 from quorum.samples.rows import Row, as_candidate
 from quorum.seeds import random_order
 from quorum.types import Candidate
@@ -138,7 +139,11 @@ def settled(samples: Collection[Candidate], readings: Mapping[int, Reading]) -> 
 
 def _with_reading(candidate: Candidate, reading: Reading) -> Candidate:
     answer = reading.answer if reading.answer and reading.answer.strip() else None
-    return replace(candidate, answer=answer, is_cut_off=reading.is_cut_off)
+    if candidate.corrections and not reading.is_cut_off:
+        return candidate
+    return replace(
+        candidate, generation=candidate.original, corrections=(), answer=answer, is_cut_off=reading.is_cut_off
+    )
 
 
 def tie_order(seed: int, problem: str, *, fallback: str = "") -> Order:
@@ -153,7 +158,12 @@ def tie_order(seed: int, problem: str, *, fallback: str = "") -> Order:
 
 
 def read_candidates(
-    problem: str | None, rows: Iterable[Mapping[str, Any]], *, policy: Policy = Policy(), last_number: bool = True
+    problem: str | None,
+    rows: Iterable[Mapping[str, Any]],
+    *,
+    policy: Policy = Policy(),
+    last_number: bool = True,
+    recalculate: bool = False,
 ) -> CandidateSet:
     """The candidates in the rows that a caller brings, numbered by their position.
 
@@ -176,7 +186,8 @@ def read_candidates(
         reading = readings[position] = (
             given_reading(row) if "predicted_answer" in fields else _read(row, question, policy, last_number)
         )
-        samples.append(as_candidate(row, reading.answer, row.generation))
+        candidate = as_candidate(row, reading.answer, row.generation)
+        samples.append(recalculated(candidate, question) if recalculate else candidate)
         cluster([reading.answer], policy=policy)  # cached; a server can cancel its job between two slow answers
     return candidate_set(question, samples, readings=readings, policy=policy)
 

@@ -9,6 +9,7 @@ from quorum.models.capabilities import runs_model
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.clusters import SUM_DECIMALS, Cluster, is_scored, largest_clusters
 from quorum.reranking.options import SelectorOptions, make_selector
+from quorum.reranking.recalculation import correction_note
 from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.scoring_rules import PartialScores
 from quorum.reranking.selector import ConfidenceKind, Ranking, Selector
@@ -19,6 +20,7 @@ from quorum.types import Candidate
 if TYPE_CHECKING:
     from quorum.models import Evaluator
 
+RECALCULATED = "The confidence is not calibrated, because samples were recalculated."
 LATER_ROUND = "The confidence is not calibrated, because the samples of a later round are not independent."
 
 
@@ -71,7 +73,8 @@ class Choice:
     @property
     def notes(self) -> tuple[str, ...]:
         """Sentences to show with the answer."""
-        return tuple(note for note in (self.failure, self.explanation, self.caveat) if note)
+        corrected = correction_note(self.candidates, self.given)
+        return tuple(note for note in (self.failure, corrected, self.explanation, self.caveat) if note)
 
 
 def choose_answer(
@@ -103,6 +106,7 @@ def choose_answer(
     if fell_back:
         selector = StrategySelector(STRATEGIES[VOTE])
         ranking = selector.rank(samples)
+    caveat = RECALCULATED if any(candidate.corrections for candidate in samples.candidates) else caveat
     caveat = LATER_ROUND if samples.candidates[0].round else caveat
     if caveat is not None and ranking.confidence_kind == "calibrated":
         ranking = replace(ranking, confidence_kind="uncalibrated", caveat=caveat)

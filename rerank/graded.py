@@ -4,10 +4,13 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import Any
 
-from quorum.reranking.candidates import CandidateSet, candidate_set, tie_order
+from quorum import answers
+from quorum.answers.policy import Policy
+from quorum.reranking.candidates import CandidateSet, answer_labels, candidate_set, tie_order
 from quorum.reranking.choose import choose_answer
 from quorum.reranking.clusters import Cluster
 from quorum.reranking.grading.grade import GradedProblem, has_scores
+from quorum.reranking.recalculation import recalculated
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, find_strategy
 from quorum.reranking.strategy_selector import StrategySelector
 from quorum.seeds import random_order
@@ -20,6 +23,25 @@ def graded_set(problem: GradedProblem, *, seed: int, without: Collection[int] = 
     order = tie_order(seed, problem.problem.text, fallback=problem.problem.id)
     samples = candidate_set(problem.problem.text, kept, [problem.label_of[c.sample] for c in kept], order=order)
     return replace(samples, order_by_id=random_order(seed, problem.problem.id))
+
+
+def recalculated_problem(problem: GradedProblem, policy: Policy) -> GradedProblem:
+    """The problem with recalculated votes. An answer that a sample wrote keeps its grade, and a new one is graded."""
+    question, expected = problem.problem.text, problem.problem.expected_answer
+    candidates = tuple(recalculated(candidate, question) for candidate in problem.candidates)
+    if not any(candidate.corrections for candidate in candidates):
+        return problem
+
+    def is_right(c: Candidate) -> bool | None:
+        if not c.corrections:
+            return is_correct(problem, c)
+        return expected is not None and answers.is_correct(c.answer, problem=question, expected=expected, policy=policy)
+
+    labels = tuple(answer_labels(question, candidates, policy))
+    right = frozenset(label for c, label in zip(candidates, labels, strict=True) if label is not None and is_right(c))
+    return replace(
+        problem, candidates=candidates, labels=labels, correct=min(right, default=None), also_correct=right, grades=()
+    )
 
 
 def strategy_names(problems: Sequence[GradedProblem]) -> list[str]:

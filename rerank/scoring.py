@@ -9,7 +9,14 @@ from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 from quorum.errors import EvaluatorFailed, QuorumError
 from quorum.models.caller import cancelled
-from quorum.models.capabilities import check_solutions, criticize, num_checks, score_solutions, scores_alone
+from quorum.models.capabilities import (
+    check_solutions,
+    correction_odds,
+    criticize,
+    num_checks,
+    score_solutions,
+    scores_alone,
+)
 from quorum.models.protocols import Critique
 from quorum.models.score_checks import catching_failures, checked_scores, has_failed
 from quorum.reranking.candidates import CandidateSet
@@ -43,7 +50,7 @@ class CachedScorer:
 
     def __init__(self, evaluator: "Evaluator | None", problem: str) -> None:
         self._evaluator = evaluator
-        self._problem = problem
+        self.problem = problem
         self._scores: dict[str, float | None] = {}
         self._tokens_before = 0 if evaluator is None else evaluator.num_tokens
         self.error: QuorumError | None = None
@@ -73,23 +80,34 @@ class CachedScorer:
             return {}
         if isinstance(self._evaluator, CandidateEvaluator) and scores_alone(self._evaluator):
             with self._attempt(len(candidates)), catching_failures(self._evaluator):
-                results = self._evaluator.score_candidates(self._problem, candidates)
+                results = self._evaluator.score_candidates(self.problem, candidates)
                 scores = self._usable(checked_scores(self._evaluator, results, len(candidates)))
                 return {candidate.sample: score for candidate, score in zip(candidates, scores, strict=True)}
             return {}
-        texts = [text for text in dict.fromkeys(c.generation for c in candidates) if text not in self._scores]
+        texts = [text for text in dict.fromkeys(map(self._text, candidates)) if text not in self._scores]
         with self._attempt(len(texts) * num_checks(self._evaluator)):
-            scores = self._usable(score_solutions(self._evaluator, self._problem, texts))
+            scores = self._usable(score_solutions(self._evaluator, self.problem, texts))
             self._scores.update(zip(texts, scores, strict=True))
-            return {candidate.sample: self._scores[candidate.generation] for candidate in candidates}
+            return {candidate.sample: self._score(candidate) for candidate in candidates}
         return {}
+
+    def _text(self, candidate: Candidate) -> str:
+        return (
+            candidate.original if candidate.corrections and correction_odds(self._evaluator) else candidate.generation
+        )
+
+    def _score(self, candidate: Candidate) -> float | None:
+        score = self._scores[self._text(candidate)]
+        if score is None or not candidate.corrections or not (factor := correction_odds(self._evaluator)):
+            return score
+        return factor * score / (factor * score + 1 - score)
 
     def criticize(self, candidates: Sequence[Candidate]) -> dict[int, Critique]:
         """Critiques by sample; only those that arrived if the evaluator fails."""
         critiques: dict[int, Critique] = {}
         if self._evaluator is not None:
             with self._attempt(len(candidates)):
-                for index, critique in criticize(self._evaluator, [(self._problem, c.generation) for c in candidates]):
+                for index, critique in criticize(self._evaluator, [(self.problem, c.generation) for c in candidates]):
                     critiques[candidates[index].sample] = critique
         return critiques
 
@@ -97,7 +115,7 @@ class CachedScorer:
         """Make the calls that a scoring rule asks for. Without an evaluator, replay the candidates' own scores."""
         if self._evaluator is None:
             return replay_rule(rule, strategy, samples.clusters, k=k, has_texts=True)
-        key = attrgetter("sample" if isinstance(self._evaluator, CandidateEvaluator) else "generation")
+        key = attrgetter("sample" if isinstance(self._evaluator, CandidateEvaluator) else "original")
         size = num_checks(self._evaluator)
         return score_by_rule(rule, strategy, samples.clusters, self._ask, k=k, num_checks=size, key=key)
 
@@ -106,7 +124,7 @@ class CachedScorer:
         if self.error is None and num_checks(self._evaluator) > 1:
             with self._attempt(len(calls)):
                 checks = [(c.generation, check) for c, check in calls]
-                results = self._usable(check_solutions(self._evaluator, self._problem, checks))
+                results = self._usable(check_solutions(self._evaluator, self.problem, checks))
                 if self.num_failed == self.num_calls > 1:  # a rule would go on to ask for every other check
                     raise EvaluatorFailed(self.note or "all its calls failed.")
                 return results

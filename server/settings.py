@@ -93,6 +93,7 @@ class ServeSettings(Section):
     default_top_n: int = Field(DEFAULT_TOP_N, ge=1, le=256, description="For requests that do not set `top_n`.")
     default_stop: str | None = Field(None, description="For requests that set no `stop` and can stop early.")
     default_max_risk: float | None = Field(None, gt=0, lt=1, description="For requests that do not set `max_risk`.")
+    default_recalculate: bool | None = Field(None, description="For questions that do not set `recalculate`.")
     default_scoring: ScoringName | None = Field(None, description="For requests that do not set `scoring`.")
     default_seed: int = Field(0, ge=0, lt=2**53, description="For requests that do not set `seed`.")
     max_active: int = Field(32, ge=1, le=1024, description="Requests that can use the models at once.")

@@ -14,6 +14,7 @@ from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.selector import ConfidenceKind
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 from quorum.reranking.strategy_selector import Calibration
+from quorum.types import Correction
 
 if TYPE_CHECKING:
     from quorum.models import Evaluator
@@ -36,6 +37,7 @@ class Reranked:
         reason: why there is no answer.
         notes: what failed, why a reranker chose this answer, and why a confidence is not calibrated.
         degraded: the evaluator failed, so the answer was chosen without some or all scores.
+        solution, corrections: the chosen text, and the numbers in it that `recalculate` has replaced.
     """
 
     answer: str | None
@@ -47,6 +49,8 @@ class Reranked:
     reason: str | None = field(default=None, compare=False)
     notes: tuple[str, ...] = field(default=(), compare=False)
     degraded: bool = field(default=False, compare=False)
+    solution: str | None = field(default=None, compare=False, repr=False)
+    corrections: tuple[Correction, ...] = field(default=(), compare=False, repr=False)
 
 
 def rerank(
@@ -60,6 +64,7 @@ def rerank(
     top_n: int = DEFAULT_TOP_N,
     max_risk: float | None = None,
     scoring: str | None = None,
+    recalculate: bool = False,
 ) -> Reranked:
     """Choose one answer from several solutions to the same problem.
 
@@ -79,6 +84,7 @@ def rerank(
             a calibrated evaluator.
         scoring: which solutions the evaluator scores: `all`; `exact`, until no score can change the answer; or `lazy`,
             until one answer is clearly ahead. The default is `all`, and `exact` for `verdicts:MODEL`.
+        recalculate: correct slips in arithmetic, so that each solution votes with what follows from its steps.
 
     Raises:
         InputError: an unknown strategy, an option or a score out of range, not one score for each text, no score at
@@ -93,7 +99,7 @@ def rerank(
     if not rows:
         name = make_selector(options, model, has_scores=scores is not None or strategy is not None).name
         return Reranked(None, None, {}, name, reason="there are no solutions")
-    choice = choose_given(read_candidates(problem, rows), options, model)
+    choice = choose_given(read_candidates(problem, rows, recalculate=recalculate), options, model)
     chosen = choice.given
     return Reranked(
         answer=None if chosen is None else chosen.answer,
@@ -105,6 +111,8 @@ def rerank(
         reason=choice.reason,
         notes=choice.notes,
         degraded=choice.failure is not None,
+        solution=None if chosen is None else chosen.generation,
+        corrections=() if chosen is None else chosen.corrections,
     )
 
 

@@ -76,7 +76,8 @@ def run_server(settings: ServeSettings, own_evaluator: Evaluator | None = None) 
     models = NamedModels(generator, evaluator, options)
     if models.named_evaluator is not None:
         model_folder(models.named_evaluator, "evaluator")
-    settings = _with_local(settings.model_copy(update={"default_n": options.n, "default_stop": options.stop}))
+    resolved = {"default_n": options.n, "default_stop": options.stop, "default_recalculate": options.recalculate}
+    settings = _with_local(settings.model_copy(update=resolved))
     settings = settings.model_copy(update={"port": _port(settings)})
     history = SolveHistory.open(settings.history) if settings.history.enabled else None
     app.serve(app.create_app(settings, models, preload=models.modules, history=history), settings)

@@ -121,16 +121,17 @@ def solve(
     strategy: str | None = None,
     seed: int = 0,
     run_code: bool = False,
+    recalculate: bool | None = None,
 ) -> SolvedProblem:
     """Solve one problem. For several, use a `Solver`, which loads the models once and has more options.
 
     Args:
         question: the problem's text.
-        generator, evaluator, n, prompt, temperature, strategy, seed, run_code: see `Solver`.
+        generator, evaluator, n, prompt, temperature, strategy, seed, run_code, recalculate: see `Solver`.
 
     Raises:
         InputError: an option is wrong, or there is no such model.
         QuorumError: every sample failed.
     """
     options: dict[str, Any] = {"prompt": prompt, "temperature": temperature, "strategy": strategy, "seed": seed}
-    return Solver(generator, evaluator, n=n, run_code=run_code, **options).solve(question)
+    return Solver(generator, evaluator, n=n, run_code=run_code, recalculate=recalculate, **options).solve(question)

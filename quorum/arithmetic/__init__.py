@@ -1,4 +1,4 @@
-"""Check the calculations in a solution with exact arithmetic. Start with `claims.py`.
+"""Check the calculations in a solution with exact arithmetic, and correct its slips. Start with `claims.py`.
 
-Stored rerankers depend on the results of `calculations.py` and `equations.py`, so keep those results unchanged.
+A text becomes `tokens`, then `equations` between `expressions`, then `claims`. `recalculation.py` builds on those.
 """

@@ -1,119 +1,136 @@
-r"""Check the calculations in LaTeX formulas with the exact arithmetic that compares answers.
+"""Find the expressions that a text sets equal: in one line, across lines, and under a repeated label."""
 
-`\(\binom{5}{2} = \frac{5!}{2! \cdot 3!} = 10\)` has two calculations. An equation with variables is left out: it may be
-a condition or a step towards one. So are remainders, where `2^{10} = 24` can be right.
-"""
-
-import re
-from collections.abc import Iterator
-from dataclasses import dataclass
-from functools import lru_cache
+from collections.abc import Iterable, Iterator, Sequence
+from fractions import Fraction
 from itertools import pairwise
+from typing import NamedTuple
 
-from flint import fmpq
+from quorum.arithmetic.expressions import Expression, Operation, Parser, evaluate, is_single
+from quorum.arithmetic.tokens import Token, tokens
 
-from quorum.answers.comparing.numeric import Point, evaluate
-from quorum.answers.parsing.cleaning import clean
-from quorum.answers.parsing.exact import PRECISIONS, precision
-from quorum.answers.parsing.nodes import Apply, Binary, walk
-from quorum.answers.parsing.parser import parse
-from quorum.answers.policy import Inaccurate, ParseError, Unevaluable
+MAX_TOKENS = 120  # between two signs of equality
+MAX_ATTEMPTS = 6  # to find where an expression starts
+_CONTINUES = ("equals", "plus", "minus", "times", "over")
+_PREPOSITIONS = ("in", "for", "over", "after", "on", "from", "during")
 
-MAX_CHARS = 300  # characters of one side of an equation
-ROUNDED = 2e-3  # error of a result that was calculated with rounded numbers, as a share of it
-
-_FORMULA = re.compile(
-    r"\\\((?P<inline>(?:[^\\]|\\[^()])*+)\\\)|\\\[(?P<block>(?:[^\\]|\\[^\[\]])*+)\\\]|\$\$(?P<dollars>[^$]++)\$\$"
-    r"|(?<![\\$\w])\$(?!\s)(?P<dollar>[^$\n]++)(?<![\s\\])\$(?![\d$])"  # `$5 or $6` is money
-)
-_PART = re.compile(r"\\\\|\\q?quad|\\(?:begin|end)\{[a-z]{1,12}\*?\}|\\(?:implies|Rightarrow|to)\b|[,;](?=\s|\\)|\n\n")
-_EQUALS = re.compile(r"(?<![<>!:])=|\\approx\b|≈")
-_OTHER_RELATION = re.compile(r"\\(?:equiv|neq?|leq?|geq?|sim|cong|[lg]t)\b|[<>≤≥≠≡]|mod")
-_VARIABLE = re.compile(r"(?<![A-Za-z\\])(?:[a-dfj-z]|[ABD-HJ-OQ-Z]|[A-Z]{2,3}(?![ (]))(?![A-Za-z])(?<!\d.)(?<!\d\s.)")
-_BINDS_LETTERS = re.compile(r"\\(?:sum|prod|i?int|lim|text|math|mbox|operator|begin|color)")
-_DECIMAL = re.compile(r"\d\.\d")
-_PLAIN_DECIMAL = re.compile(r"-?[\d,]*\.(\d+)")
+Part = list[Token]
 
 
-@dataclass(frozen=True, slots=True)
-class Equation:
-    """A claim that two expressions without variables are equal, and where it stands in the text."""
+class Side(NamedTuple):
+    """An expression beside a sign of equality.
 
-    start: int
-    end: int
-    is_right: bool
+    Attributes:
+        is_whole: nothing around it may belong to it, as `x +` does in `x + 2 * 3`.
+    """
 
-
-def equations(text: str) -> list[Equation]:
-    """The calculations in the formulas of a text, in their order."""
-    if "=" not in text and "approx" not in text:
-        return []
-    return [found for formula in _FORMULA.finditer(text) for found in _in_formula(text, formula)]
+    expression: Expression
+    value: Fraction
+    tokens: Sequence[Token]
+    is_whole: bool
 
 
-def has_wrong_equation(text: str) -> bool:
-    """Whether a calculation in the formulas of a text is wrong."""
-    return not all(equation.is_right for equation in equations(text))
+class Equation(NamedTuple):
+    left: Side
+    right: Side
+    is_approximate: bool
+
+    @property
+    def start(self) -> int:
+        return self.left.tokens[0].start
+
+    @property
+    def end(self) -> int:
+        """Without the words after it, unless the left side has them as a unit too."""
+        units = {token.text for token in self.left.tokens if token.kind == "word"}
+        return next(t.end for t in reversed(self.right.tokens) if t.kind not in ("word", "over") or t.text in units)
 
 
-def formulas(text: str) -> list[tuple[int, int]]:
-    """Where formulas start and end."""
-    return [formula.span() for formula in _FORMULA.finditer(text)]
+def equations(text: str, *, has_commas: bool) -> Iterator[Equation]:
+    """In their order. At least one side of each is a calculation."""
+    previous: list[Part] = []
+    for parts, signs in _chains(tokens(text, has_commas=has_commas)):
+        pairs = list(pairwise(parts))
+        if previous and _repeats_label(previous, parts, text):
+            pairs[0] = previous[-1], parts[1]
+        for number, ((before, after), sign) in enumerate(zip(pairs, signs, strict=True)):
+            right = leading(after)
+            left = right and _trailing(before)
+            if left and right and not (is_single(left.expression) and is_single(right.expression)):
+                if number and len(left.tokens) < len(before):  # Growth = height in 2018 * 10% = 11
+                    left = left._replace(is_whole=False)
+                yield Equation(left, right, is_approximate=sign.text in ("≈", r"\approx"))
+        previous = parts
 
 
-@dataclass(frozen=True, slots=True)
-class _Side:
-    value: complex
-    is_calculated: bool
-    decimals: int | None  # of a plain decimal number
-    has_decimals: bool
+def _chains(found: Iterable[Token]) -> Iterator[tuple[list[Part], list[Token]]]:
+    """The parts of each `a = b = c`, and its signs. A line goes on if an operator ends it or starts the next."""
+    parts: list[Part] = [[]]
+    signs: list[Token] = []
+    last, is_broken = "", False
+    for token in (*found, Token("stop", "", 0, 0)):
+        if token.kind in ("line", "edge"):
+            is_broken = True
+            continue
+        if token.kind == "stop" or (is_broken and last not in _CONTINUES and token.kind not in _CONTINUES):
+            if signs:
+                yield parts, signs
+            parts, signs = [[]], []
+        elif is_broken and token.kind != "equals" and last not in _CONTINUES:  # a new line, or the same one?
+            parts[-1].append(token._replace(kind="other"))
+        if token.kind == "equals":
+            parts.append([])
+            signs.append(token)
+        elif token.kind != "stop":
+            parts[-1].append(token)
+        last, is_broken = token.kind, False
 
 
-def _in_formula(text: str, formula: re.Match[str]) -> Iterator[Equation]:
-    first, last = formula.span(formula.lastgroup or 0)
-    if _OTHER_RELATION.search(text, first, last) or not _EQUALS.search(text, first, last):
-        return
-    ends = [(first, first), *(cut.span() for cut in _PART.finditer(text, first, last)), (last, last)]
-    for (_, start), (end, _) in pairwise(ends):
-        signs = [(start, start), *(sign.span() for sign in _EQUALS.finditer(text, start, end)), (end, end)]
-        sides = [(a, b, _has_variable(text[a:b])) for (_, a), (b, _) in pairwise(signs)]
-        for (left_start, left_end, skips_left), (right_start, right_end, skips_right) in pairwise(sides):
-            left = None if skips_left or skips_right else _side(text[left_start:left_end])
-            if left and (right := _side(text[right_start:right_end])) and (left.is_calculated or right.is_calculated):
-                yield Equation(left_start, right_end, _are_equal(left, right))
+def _repeats_label(previous: Sequence[Part], parts: Sequence[Part], text: str) -> bool:
+    """Whether `Total = 3 * 4` is followed by `Total = 12`. But `x = 1/2` and `x = 3` may be two solutions."""
+    label, last = parts[0], previous[-1]
+    if not label or [token.text for token in label] != [token.text for token in previous[0]]:
+        return False
+    if sum((token.kind == "open") - (token.kind == "close") for token in label):  # P(X = 4)
+        return False
+    side, own = leading(last), _trailing(label)
+    if side is None or is_single(side.expression) or len(side.tokens) < len(last) or (own and own.is_whole):
+        return False
+    gap = text[last[-1].end : label[0].start]
+    between = [token.kind for token in tokens(gap, has_commas=False)]
+    if label[0].kind == "word":
+        return "line" in between and not any(map(str.isdigit, gap))
+    is_fraction = isinstance(side.expression, Operation) and side.expression.name in ("over", "negative", "root")
+    return "line" in between and set(between) <= {"line", "edge"} and (not is_fraction or len(parts) == 2)
 
 
-def _has_variable(side: str) -> bool:
-    """Whether a side is sure to have no value, which saves parsing most of them."""
-    return _VARIABLE.search(side) is not None and _BINDS_LETTERS.search(side) is None
-
-
-@lru_cache(maxsize=20_000)  # solutions to the same problem share many formulas
-def _side(text: str) -> _Side | None:
-    """The value of an expression; None if it has none, or depends on variables."""
-    text = text.replace("&", "").strip().rstrip(".,")
-    if not text or len(text) > MAX_CHARS:
+def leading(part: Sequence[Token]) -> Side | None:
+    """The expression that some tokens begin with."""
+    if not 0 < len(part) <= MAX_TOKENS or part[0].kind in ("word", "other"):
         return None
-    point = Point()
+    parser = Parser(part)
     try:
-        node = parse(clean(text))
-        with precision(PRECISIONS[0]):
-            value = evaluate(node, point)
-        number = complex(int(value.p) / int(value.q)) if isinstance(value, fmpq) else complex(value)
-    except (ParseError, Unevaluable, Inaccurate, OverflowError, ValueError):
+        expression = parser.sum()
+        value = evaluate(expression)
+    except ArithmeticError:
         return None
-    if point.depends:
-        return None
-    plain = _PLAIN_DECIMAL.fullmatch(text)
-    is_calculated = any(isinstance(part, Binary | Apply) for part in walk(node))
-    return _Side(number, is_calculated, len(plain[1]) if plain else None, _DECIMAL.search(text) is not None)
+    own, rest = part[: parser.position], part[parser.position :]
+    kinds = [token.kind for token in rest]
+    is_prose = set(kinds) <= {"word", "number", "open", "close"}
+    is_apart = "number" not in kinds[:2] or own[-1].text in _PREPOSITIONS  # unlike "2 hours 30 minutes"
+    has_remark = kinds[:2] == ["open", "word"] and rest[0].start > own[-1].end
+    return Side(expression, value, own, is_whole=has_remark or (is_prose and is_apart))
 
 
-def _are_equal(left: _Side, right: _Side) -> bool:
-    """Whether two values agree, up to rounding if one side has decimals."""
-    difference, size = abs(left.value - right.value), max(abs(left.value), abs(right.value))
-    if difference <= 1e-9 * max(size, 1.0):
-        return True
-    if right.decimals is not None and difference < 1.01 * 10.0**-right.decimals:
-        return True
-    return (left.has_decimals or right.has_decimals) and difference <= ROUNDED * size
+def _trailing(part: Part) -> Side | None:
+    """The expression that some tokens end with."""
+    start = max((place + 1 for place, token in enumerate(part) if token.kind == "other"), default=0)
+    for _ in range(MAX_ATTEMPTS):
+        start = next((place for place in range(start, len(part)) if part[place].kind != "word"), len(part))
+        if not start < len(part) <= MAX_TOKENS:
+            break
+        side = leading(part[start:])
+        if side and start + len(side.tokens) == len(part):
+            kinds = [token.kind for token in part[:start]]
+            return side._replace(is_whole=set(kinds) <= {"word", "number", "open"} and "number" not in kinds[-3:])
+        start += len(side.tokens) if side else 1
+    return None

@@ -16,7 +16,7 @@ COMMON = {
 USUAL = "--output --to --model --evaluator --config --set --dry-run --rows --json"
 # Where the options go that a command has put into no group.
 GROUPS = {
-    "choosing": "--strategy --k --top-n --max-risk --scoring --weights",
+    "choosing": "--strategy --k --top-n --max-risk --scoring --recalculate --weights",
     "problems": "--limit --min-samples --skip-unlabelled --intersection",
     "large jobs": "--workers --backend --overwrite --quiet --batch",
 }

@@ -199,7 +199,8 @@ def add_option(parser: "argparse.ArgumentParser | argparse._ArgumentGroup", name
     kind: Any = get_args(option.type)[0] if option.default is None else option.type
     parsers = {PositiveInt: positive, NonNegativeInt: seed, Risk: risk, StrategyName: strategy, str: None}
     flag = {"default": option.default, **option.metadata["flag"]}
-    flag |= {"action": "store_true", "default": None} if kind is bool else {"type": parsers.get(kind, kind)}
+    switch = argparse.BooleanOptionalAction if option.default is None else "store_true"
+    flag |= {"action": switch, "default": None} if kind is bool else {"type": parsers.get(kind, kind)}
     if kind == StrategyName:
         flag["help"] += f". {_strategies_help()}"
     parser.add_argument(f"--{name.replace('_', '-')}", **flag | changes)

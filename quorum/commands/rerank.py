@@ -18,6 +18,7 @@ from quorum.commands.options import (
     add_choice_arguments,
     add_grade_arguments,
     add_limit_argument,
+    add_option,
     bulk_evaluator,
     opened_backend,
     policy,
@@ -41,6 +42,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "-o", "--output", type=output_file, metavar="FILE", help=f"{OUTPUT_HELP} (default: JSON Lines to stdout)"
     )
     add_choice_arguments(parser)
+    add_option(parser, "recalculate")
     parser.add_argument(
         "--weights",
         type=Path,
@@ -96,6 +98,8 @@ def _outcome(summary: "RerankSummary", args: argparse.Namespace) -> Iterator[str
         name, _, description = selector.partition(": ")
         answers = counted(number, "answer")
         yield f"{name} chose {answers}: {description}" if description else f"the reranker chose {answers}"
+    if summary.num_recalculated:
+        yield f"corrected the arithmetic of {counted(summary.num_recalculated, 'sample')}"
     if summary.num_saved:
         num_all = summary.num_calls + summary.num_saved
         yield f"the scoring rule took {summary.num_calls:,} of {num_all:,} calls ({summary.num_calls / num_all:.0%})"
@@ -164,6 +168,7 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
             uses_confidences=args.weights is None and options.score is None,
             last_number=args.last_number,
             re_extract=args.re_extract,
+            recalculate=bool(args.recalculate),
         ),
         sources=files,
         read_options=options,

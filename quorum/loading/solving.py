@@ -9,6 +9,7 @@ from quorum.loading.local import LOCAL, LOCAL_N, is_local, local_race
 from quorum.loading.methods import check_method, critic_name, default_critic
 from quorum.models import Evaluator, Sampler
 from quorum.reranking.options import make_selector
+from quorum.reranking.scoring import CandidateEvaluator
 from quorum.solving.options import NONE, SolverOptions, selector_options
 from quorum.solving.solver import check_rounds, stop_rule
 
@@ -42,6 +43,9 @@ def resolved_options(
         stop = local_race(choosing, judge)
     make_selector(choosing, judge, stop=stop, num_samples=options.n)
     n = LOCAL_N if options.n is None and is_local(generator) else options.n
+    if options.recalculate is None:  # a calibration holds only for samples as they were written
+        is_calibrated = bool(choosing.calibrations) or isinstance(judge, CandidateEvaluator)
+        options = replace(options, recalculate=is_local(generator) and not is_calibrated)
     return replace(options, n=n, stop=NONE if stop is None else str(stop))
 
 

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from quorum.models.remote.sample_tasks import DrawsInTasks
 
 # `EvaluatorWrapper` has the optional methods.
-ATTRIBUTES = ("scores_alone", "num_checks", "note", "min_score", "waits_for_samples")
+ATTRIBUTES = ("scores_alone", "num_checks", "note", "min_score", "correction_odds", "waits_for_samples")
 
 
 def scores_alone(evaluator: object) -> bool:
@@ -31,6 +31,11 @@ def num_checks(evaluator: object) -> int:
 def min_score(evaluator: object) -> float:
     """The score below which a solution has failed the evaluator's check. By default, none fails."""
     return float(getattr(evaluator, "min_score", 0.0))
+
+
+def correction_odds(evaluator: object) -> float | None:
+    """If the evaluator scores a recalculated sample as it was written: how many times corrections raise its odds."""
+    return getattr(evaluator, "correction_odds", None)
 
 
 def waits_for_samples(evaluator: object, sampler: object) -> bool:

@@ -34,11 +34,11 @@ def choice_notes(choice: Choice, *, has_evaluator: bool) -> list[str]:
     return notes
 
 
-def check_notes(choice: Choice, min_score: float, *, runs_code: bool) -> list[str]:
+def check_notes(choice: Choice, problem: str, min_score: float, *, runs_code: bool) -> list[str]:
     """Warn of a false calculation, or that no solution reached `min_score`."""
     if not min_score or choice.given is None or choice.given.answer is None or choice.given.is_literal:
         return []
-    false = false_calculations(choice.given.generation)[:1]
+    false = false_calculations(choice.given.generation, problem)[:1]
     notes = [f"The chosen solution has a false calculation: {text}" for text in false]
     if max((c.score for c in choice.candidates if c.score is not None), default=1.0) < min_score:
         advice = "" if runs_code else " Let the model calculate with --run-code."

@@ -82,6 +82,12 @@ class SolverOptions:
         "answer is clearly ahead (default: all, and exact for verdicts:MODEL)",
         choices=SCORING_RULES,
     )
+    recalculate: bool | None = option(
+        None,
+        "choosing",
+        "correct slips in arithmetic, so that each sample votes with the answer that follows from its own steps "
+        "(default: only with --generator local)",
+    )
     max_risk: Risk | None = option(
         None,
         "choosing",

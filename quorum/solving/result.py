@@ -8,10 +8,11 @@ from typing import Any
 from quorum.reranking.clusters import Cluster
 from quorum.reranking.display.names import chosen_by, meaning
 from quorum.reranking.display.numbers import counted
+from quorum.reranking.recalculation import correction_fields
 from quorum.reranking.selector import ConfidenceKind
 from quorum.reranking.stopping.monitor import Reason
 from quorum.terminal import inert
-from quorum.types import Candidate
+from quorum.types import Candidate, Correction
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +102,15 @@ class Solution:
     stopped: Reason | None = None
     description: str = ""
 
+    @property
+    def corrections(self) -> tuple[Correction, ...]:
+        """The numbers in `solution` that recalculation has replaced."""
+        return self._chosen.corrections if self._chosen else ()
+
+    @property
+    def _chosen(self) -> Candidate | None:
+        return next((c for c in self.candidates if c.sample == self.sample and not self.abstained), None)
+
     def as_dict(self) -> dict[str, Any]:
         """The solution as JSON values, without the candidates and the description."""
         names = [field.name for field in fields(self) if field.name not in ("candidates", "description")]
@@ -111,6 +121,7 @@ class Solution:
             "usage": asdict(self.usage),
             "timings": asdict(self.timings),
             "models": dict(self.models),
+            **correction_fields(self._chosen),
         }
 
 

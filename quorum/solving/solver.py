@@ -31,6 +31,7 @@ from quorum.reranking.candidates import candidate_set, tie_order, without_guesse
 from quorum.reranking.choose import Choice, choose_answer
 from quorum.reranking.clusters import Order, largest_clusters
 from quorum.reranking.options import SelectorOptions, make_selector
+from quorum.reranking.recalculation import recalculated
 from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.stopping.rules import LIVE_RULES, StopRule, parse_rule
 from quorum.reranking.strategies import VOTE
@@ -67,6 +68,7 @@ class ProblemSolverConfig(SelectorOptions):
         notes: about the models, added to every result.
         conversation: if the question comes from a chat.
         run_code: see `WithPython`.
+        recalculate: see `recalculated`.
         method, rounds: see `find_method`.
     """
 
@@ -80,6 +82,7 @@ class ProblemSolverConfig(SelectorOptions):
     notes: tuple[str, ...] = ()
     conversation: Conversation | None = None
     run_code: bool = False
+    recalculate: bool | None = False
     method: str | None = None
     rounds: int | None = None
 
@@ -208,6 +211,7 @@ class ProblemSolver:
         timings = Timings(generate_s, scorer.took_s, perf_counter() - start_s - generate_s - scorer.took_s)
         shown = choice.given or choice.fallback
         reply = None if shown is None else sampling.completions[shown.sample]
+        reply = replace(reply, text=shown.generation) if reply and shown and shown.corrections else reply
         unscored = tuple(c for c in sampling.completions.values() if choice.failure and c.finish_reason != "error")
         yield Solved(self._solution(choice, sampling, scorer, timings), reply, unscored)
 
@@ -270,7 +274,7 @@ class ProblemSolver:
             degraded=bool(failures),
             notes=_distinct(
                 *choice_notes(choice, has_evaluator=self._evaluator is not None),
-                *check_notes(choice, min_score(self._evaluator), runs_code=self._options.run_code),
+                *check_notes(choice, scorer.problem, min_score(self._evaluator), runs_code=self._options.run_code),
                 *limit_notes(choice, sampling),
                 *round_notes(self._rounds, choice, sampling),
                 *model_notes(choice.candidates),
@@ -354,7 +358,8 @@ class ProblemSolver:
             is_cut_off=completion.finish_reason == "length",
             has_failed=completion.finish_reason == "error",
         )
-        return candidate if chat_vote is None else chat_vote.with_vote(candidate, completion)
+        candidate = candidate if chat_vote is None else chat_vote.with_vote(candidate, completion)
+        return recalculated(candidate, question) if self._options.recalculate else candidate
 
 
 def why_declined(sampler: Sampler, question: str) -> str | None:

@@ -17,10 +17,11 @@ from quorum.reranking.batch.paid_calls import PaidCalls
 from quorum.reranking.candidates import without_guesses
 from quorum.reranking.choose import Choice, choose_answer
 from quorum.reranking.display.names import chosen_by
-from quorum.reranking.graded import cluster_fields, graded_set, winner_fields
+from quorum.reranking.graded import cluster_fields, graded_set, recalculated_problem, winner_fields
 from quorum.reranking.grading.grade import Graded, GradedProblem, grade_rows
 from quorum.reranking.learned.reranker import Reranker
 from quorum.reranking.options import SelectorOptions, make_selector
+from quorum.reranking.recalculation import correction_fields
 from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.scoring_rules import ALL
 from quorum.reranking.strategies import RERANKER
@@ -35,6 +36,7 @@ class RerankOptions(SelectorOptions):
     Attributes:
         seed: breaks ties, together with the question.
         policy, last_number, re_extract: see `grade_rows`.
+        recalculate: see `recalculated`.
         reranker: chooses instead of the scores in the rows.
         evaluator: any other evaluator that does so.
         uses_confidences: whether the confidences that `quorum score` put into the rows count. They do not if the
@@ -50,6 +52,7 @@ class RerankOptions(SelectorOptions):
     uses_confidences: bool = True
     caveat: str | None = None
     evaluator: Evaluator | None = None
+    recalculate: bool = False
 
     @property
     def scorer(self) -> Evaluator | None:
@@ -78,6 +81,7 @@ class RerankSummary:
         num_calls, num_saved: calls of the evaluator that a scoring rule made, and those that `all` would have added.
         num_scored, num_unscored: problems that the evaluator gave a score for, and those that it failed on.
         failure: what went wrong with the first of those.
+        num_recalculated: samples that voted with a corrected answer.
     """
 
     counts: ReadCounts = field(default_factory=ReadCounts)
@@ -98,6 +102,7 @@ class RerankSummary:
     num_scored: int = 0
     num_unscored: int = 0
     failure: str = ""
+    num_recalculated: int = 0
 
 
 def total(summaries: Sequence[RerankSummary], counts: ReadCounts) -> RerankSummary:
@@ -120,6 +125,7 @@ def select_answers(
     """
     stored: dict[str, StoredConfidences | None] = {}
     are_used = options.uses_confidences and options.scorer is None and options.scoring in (None, ALL)
+    are_used = are_used and not options.recalculate
     rows = list(_track_confidences(rows, stored, are_used=are_used))
     graded = _graded(rows, options, workers)
     if any(stored.values()) and (options.policy, options.last_number, options.re_extract) != (Policy(), True, False):
@@ -127,6 +133,8 @@ def select_answers(
     all_greedy = any(greedy is not None for greedy in graded.greedy)
     places = {problem_id: place for place, problem_id in enumerate(stored)}
     problems = sorted(graded.problems, key=lambda problem: places[problem.problem.id])
+    if options.recalculate:
+        problems = [recalculated_problem(problem, options.policy) for problem in problems]
     choices, failures = list[Choice](), list[str]()
     for problem in problems:
         evaluator = options.scorer and (for_request if paid is None else paid.keeping)(options.scorer)
@@ -155,6 +163,7 @@ def select_answers(
         num_saved=sum(choice.asked.num_left for choice in choices if choice.asked),
         num_scored=sum(any(score is not None for score in choice.new_scores.values()) for choice in choices),
         num_unscored=len(failures),
+        num_recalculated=sum(bool(c.corrections) for choice in choices for c in choice.candidates),
         failure=next(iter(failures), ""),
     )
     lines = (json.dumps(record, ensure_ascii=False, allow_nan=False) for record in selected)
@@ -273,4 +282,5 @@ def _record(problem: GradedProblem, choice: Choice, options: RerankOptions) -> d
         "confidence_kind": choice.confidence_kind,
         "reason": choice.reason,
         "explanation": choice.explanation,
+        **correction_fields(given),
     }

@@ -3,8 +3,8 @@
 import re
 from functools import cached_property
 
-from quorum.arithmetic.calculations import NUMBER, Calculation, calculations, corrected, number
 from quorum.reranking.grading.excerpts import Excerpt
+from quorum.reranking.learned.arithmetic.calculations import NUMBER, Calculation, calculations, corrected, number
 
 _NUMBER_WORDS = {
     word: float(value)

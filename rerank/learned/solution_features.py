@@ -4,7 +4,7 @@ import math
 import re
 from collections.abc import Callable
 
-from quorum.arithmetic.equations import has_wrong_equation
+from quorum.reranking.learned.arithmetic.equations import has_wrong_equation
 from quorum.reranking.learned.feature import Feature
 from quorum.reranking.learned.reading import ParsedSolution
 

@@ -30,9 +30,10 @@ class JsonRequest(Request):
         body = await self.body()
         async with service_of(self).turn:
             await asyncio.sleep(0)
-            if has_too_many_values(body):
-                raise HTTPException(413, f"The request body must have at most {MAX_VALUES} JSON values.")
             try:
+                if has_too_many_values(body):
+                    from_json(body[:1024], allow_partial=True)  # what is no JSON from its start gets that error
+                    raise HTTPException(413, f"The request body must have at most {MAX_VALUES} JSON values.")
                 return from_json(body)
             except ValueError as error:
                 if "recursion limit" in str(error):

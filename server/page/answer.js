@@ -1,7 +1,7 @@
 // The chosen answer with its support, and what each strategy would choose.
 import { byId, copyButton, count, decimal, element, note, printable } from "./dom.js";
 import { rich } from "./mathematics.js";
-import { workedSolution } from "./solutions.js";
+import { corrected, workedSolution } from "./solutions.js";
 
 const DOUBTFUL = 0.5; // a confidence up to this
 const percent = (share) => Math.round(100 * share) + "%";
@@ -60,7 +60,7 @@ export function showAnswer(run, explained) {
   if (result.reason) card.append(element("p", { class: "reason" }, printable(result.reason[0].toUpperCase() + result.reason.slice(1) + ".")));
   if (isDoubtful) card.append(element("p", { class: "reason" }, "Its support is only " + percent(result.confidence) + ". Check the solution."));
   if (!result.abstained) {
-    card.append(workedSolution(result, Boolean(explained)));
+    card.append(corrected(result), workedSolution(result, Boolean(explained)));
     const link = new URL("#solve/" + encodeURIComponent(result.id), location.href).href;
     card.append(element("p", { class: "copies" }, ...(isProof ? [] : [copyButton("Copy answer", result.answer)]),
       copyButton("Copy solution", result.solution), ...(result.id ? [copyButton("Copy link", link)] : [])));

@@ -131,8 +131,9 @@ export class Run {
     if (this.isLive) return candidates.map((candidate) => [candidate]);
     const same = new Map();
     for (const candidate of candidates.sort((a, b) => (b.score ?? -1) - (a.score ?? -1) || a.sample - b.sample)) {
-      if (same.has(candidate.generation)) same.get(candidate.generation).push(candidate);
-      else same.set(candidate.generation, [candidate]);
+      const text = candidate.original ?? candidate.generation;
+      if (same.has(text)) same.get(text).push(candidate);
+      else same.set(text, [candidate]);
     }
     return [...same.values()];
   }

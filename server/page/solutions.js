@@ -19,6 +19,15 @@ function grouping({ group, formulas }) {
   return box;
 }
 
+// The numbers that the model wrote, struck out, and the ones that replace them.
+export function corrected({ corrections }) {
+  if (!corrections) return "";
+  const distinct = new Map(corrections.map((one) => [one.written + " " + one.corrected, one]));
+  const changes = [...distinct.values()].flatMap(({ written, corrected: number }, i) =>
+    [i ? "; " : "", element("del", {}, printable(written)), " ", element("ins", {}, printable(number))]);
+  return element("p", { class: "corrections" }, "Corrected by exact arithmetic: ", ...changes);
+}
+
 // One text and all samples that have it.
 function solution(same, run) {
   const [candidate] = same;
@@ -32,7 +41,8 @@ function solution(same, run) {
     candidate.finish_reason === "length" ? "cut off at max tokens" : "",
   ];
   const node = element("article", { class: "solution", "aria-label": "sample " + candidate.sample },
-    element("p", { class: "facts" }, facts.filter(Boolean).join(" · "), " ", chosen ? element("span", { class: "chip good" }, "chosen") : ""), text);
+    element("p", { class: "facts" }, facts.filter(Boolean).join(" · "), " ", chosen ? element("span", { class: "chip good" }, "chosen") : ""),
+    corrected(candidate), text);
   return { node, text, candidate };
 }
 

@@ -24,6 +24,7 @@ MAX_TEXT = 200_000  # about 64,000 tokens
 MAX_COLUMNS = 32
 MAX_UNKNOWN_FIELDS = 8
 MAX_ANSWER = 2_000
+RECALCULATE = "Correct slips in arithmetic, so that each solution votes with the answer that follows from its steps."
 
 
 class Body(BaseModel):
@@ -115,6 +116,9 @@ class VoteOptions(Body):
     top_n: TopN = DEFAULT_TOP_N
     max_risk: MaxRisk | None = None
     scoring: Scoring | None = None
+    recalculate: bool | None = Field(
+        None, description=f"{RECALCULATE} Default: the server's, usually only with `local`."
+    )
 
 
 def given_options(body: BaseModel) -> dict[str, Any]:

@@ -22,6 +22,7 @@ from quorum.server.routes import (
     MAX_CANDIDATES,
     MAX_COLUMNS,
     QUESTION_NAMES,
+    RECALCULATE,
     Answer,
     Body,
     K,
@@ -102,6 +103,7 @@ class RerankRequest(Body):
     top_n: TopN = DEFAULT_TOP_N
     max_risk: MaxRisk | None = None
     scoring: Scoring | None = None
+    recalculate: bool = Field(False, description=RECALCULATE)
 
     @model_validator(mode="after")
     def _check(self) -> Self:
@@ -164,7 +166,7 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
         return await _sort_by_score(service, request, body)
     if body.question is not None or (body.strategy is None and not body.has_scores):
         await service.first_load()
-    fields = {**service.defaults, **given_options(body), "question": body.question}
+    fields = {**service.defaults, **given_options(body), "question": body.question, "recalculate": body.recalculate}
     texts = [(candidate.text or "") + (candidate.reasoning or "") for candidate in body.candidates]
     if service.worker.models.get("evaluator") is not None and body.suits(service.worker.selector):
         fields["rows"] = [candidate.as_row() for candidate in body.candidates]
@@ -177,7 +179,7 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
             f"The strategy {body.strategy} needs scores. Send a score for each candidate, or `question` and each text "
             "to a server with an evaluator.",
         )
-    if _is_quick(body):
+    if _is_quick(body) and not body.recalculate:
         samples = candidate_set(
             "", [Candidate(i, c.answer, c.score) for i, c in enumerate(body.candidates)], policy=service.settings.policy
         )

@@ -61,6 +61,7 @@ def with_chat(
     if messages or chat["is_direct"]:
         prompt = replace(prompt, chat=PLACEHOLDER, examples=())
         options = replace(options, calibrations=None, max_risk=None, run_code=False, method=None, rounds=None)
+        options = replace(options, recalculate=options.recalculate and not chat["is_direct"])
     elif prompt.chat == PROMPTS["boxed"] and not is_bare_math(question, prompt.earlier):
         prompt = replace(prompt, chat=PLACEHOLDER + (PYTHON_HINT if options.run_code else ""))
     conversation = Conversation(

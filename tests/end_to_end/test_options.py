@@ -19,7 +19,7 @@ from tests.chat_server import ChatServer, serving
 from tests.conditions import needs_bubblewrap
 
 QUESTION = "What is 1 of 2?"
-TEXTS = [r"\boxed{7}", r"\boxed{7}", r"\boxed{50\%}", "It is 0.5."]  # the judge rejects 7
+TEXTS = [r"\boxed{7}", r"\boxed{7}", r"\boxed{50\%}", "It is 0.2 + 0.2 = 0.5."]  # the judge rejects 7
 pytestmark = needs_bubblewrap
 
 
@@ -61,6 +61,7 @@ CASES = {
         lambda _, result: result["usage"]["evaluator_calls"] == 3 * quorum.models.names.NUM_VERDICTS,
         {"strategy": "rr.all"},
     ),
+    "recalculate": Case(True, lambda _, result: "0.4" in [cluster["answer"] for cluster in result["clusters"]]),
     "stop": Case("race:1:1", lambda asked, _: len(asked) == 1),
     "policy": Case({"percent": "fraction"}, lambda _, result: counts(result) == [2, 2]),
     "last_number": Case(False, lambda _, result: counts(result) == [2, 1]),

@@ -3,12 +3,13 @@
 import re
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from quorum.answers import extract_answer
 from quorum.answers.finding.statements import _MARKER, _OTHER_CASES, Marker, english_markers
 from quorum.answers.parsing.cleaning import tidy
+from quorum.answers.parsing.notations import in_english_style
 from quorum.answers.parsing.numbers import LONGEST_ANSWER
 
 _PIECES = st.sampled_from(
@@ -97,8 +98,9 @@ def test_last_number_never_replaces_an_explicit_answer(text: str) -> None:
 
 
 @given(_BALANCED.filter(lambda a: any(c.isalnum() for c in a) and "$" not in a))
+@example("1 000,0")  # a decimal comma in any language
 def test_extracts_the_content_of_a_box(answer: str) -> None:
-    assert extract_answer("\\boxed{" + answer + "}") == tidy(answer)
+    assert extract_answer("\\boxed{" + answer + "}") == tidy(in_english_style(answer))
 
 
 @given(_TEXTS)

@@ -17,9 +17,9 @@ from lab.studies.lazy_policies.grades import POLICIES
 from lab.studies.local_verifier.record import recorded_rows, right_and_wrong
 from lab.studies.local_verifier.shipped import RecordedVerdicts
 from quorum.answers import extract_answer
-from quorum.arithmetic.calculations import marked
 from quorum.evaluator.local import DEFAULT_WEIGHTS, LocalEvaluator, verdict_logits
 from quorum.reranking.display.tables import Table
+from quorum.reranking.learned.arithmetic.calculations import marked
 from quorum.samples import Row
 
 NUM_PROBLEMS = {"math-test": 5, "gemini-test": 10, "chatgpt-test": 15}

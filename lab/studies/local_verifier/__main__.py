@@ -10,11 +10,11 @@ from itertools import permutations
 import numpy as np
 
 from lab.studies.local_verifier.record import recorded_rows, recorded_sets, right_and_wrong, trained_rows
-from lab.studies.local_verifier.scores import auroc, fit, logit_of, scored
+from lab.studies.local_verifier.scores import auroc, fit, fit_correction_odds, logit_of, scored
 from lab.studies.local_verifier.shipped import SHIPPED
 from lab.studies.local_verifier.training_set import NUM_OWN_ROWS, validation_rows
 from lab.studies.results import estimates
-from quorum.evaluator.local import DEFAULT_WEIGHTS, MIN_SCORE
+from quorum.evaluator.local import CORRECTION_ODDS, DEFAULT_WEIGHTS, MIN_SCORE
 from quorum.loading.local import LOCAL_N
 from quorum.reranking.display.tables import Table
 from quorum.reranking.grading.grade import GradedProblem
@@ -85,6 +85,8 @@ def main() -> None:
     validation = scored(trained_rows(validation_rows(), SHIPPED), DEFAULT_WEIGHTS)
     own = scored(trained_rows(recorded_rows("gsm8k-train")[NUM_OWN_ROWS:], SHIPPED), DEFAULT_WEIGHTS)
     print(f"fitted: {fit(validation)}\nin use: {DEFAULT_WEIGHTS}")
+    odds = fit_correction_odds(trained_rows(validation_rows(), SHIPPED), fit(validation))
+    print(f"corrections raise the odds {odds:.0f} times; in use: {CORRECTION_ODDS:.0f}")
     print("", Table.of(gains(sets)), "AUROC within problems, %:", Table.of(rankings(sets)), sep="\n\n")
     print("\nThe race on the model's own validation samples:", Table.of(races(own)), sep="\n\n")
     failed = Counter(

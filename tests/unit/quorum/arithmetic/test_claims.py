@@ -2,8 +2,8 @@
 
 import pytest
 
-from quorum.arithmetic.calculations import marked
-from quorum.arithmetic.claims import false_calculations
+from quorum.arithmetic.claims import claims, false_calculations
+from quorum.reranking.learned.arithmetic.calculations import marked
 
 
 @pytest.mark.parametrize(
@@ -39,3 +39,70 @@ def test_what_only_looks_false(text):
 )
 def test_what_is_false(text, expected):
     assert false_calculations(text) == [expected]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "673 × 418 = 281,314, so we are done.",
+        "Das sind 2,5 * 4 = 10 Euro.",
+        "Son 3 × 1.200 = 3600 euros.",
+        r"\(\frac{18}{72} = 25\%\)",
+        "18 / 72 * 100 = 25%",
+        r"\(\frac{200}{3} \approx 67\)",
+        r"\(\frac{2}{7} \approx \boxed{0.29}\)",
+        r"\(2.5(12) + 8 = 38\)",
+        "3 + 4 = 7 * 2 = 14",
+        "10 / 3 = 3.3, and 3.3 * 600 = 2000",
+        "0.1 + 0.2 = 0.30000000000000004",
+        r"$\pi \cdot 10^2 = 314$",
+    ],
+)
+def test_what_is_true(text):
+    assert {is_right for *_, is_right in claims(text)} == {True}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        r"\(\frac{3}{4} \text{ hour} = 45 \text{ minutes}\)",
+        "6 × 250 g = 1.5 kg",
+        "So 8 × 9 = 2 (mod 7).",
+        "Modulo 7, we have 5 * 3 = 1",
+        "In base 8, 7 + 1 = 10",
+        "The film ends at 7:40 + 35 minutes = 8:15.",
+        "Check whether 6 * 7 = 43.",
+        "80 + 25% = 100",
+        "x = 1/2 or x = 3",
+        "$e^{1000} = 5$",
+        r"$(2+\sqrt{3})^{2024} = (7+4\sqrt{3})^{1012}$",
+        r"$1.5 \cdot 10^{308}(1+i) = 0$",
+        "9^9^9^9 = 1, 1/0 = 2, (-8)^0.5 = 3",
+        "Ann's 12 * 12 = 154 has a slip.",
+    ],
+)
+def test_what_is_left_alone(text):
+    assert claims(text, "Ann says 12 * 12 = 154. Is that so?") == []
+
+
+@pytest.mark.parametrize(
+    ("text", "false", "true"),
+    [
+        (r"\[\begin{aligned} T &= 14 \times 23 \\ &= 332 \end{aligned}\]", "332", "322"),
+        ("$$\\begin{aligned}\n18 \\cdot 7 &= 126 \\\\\n126 + 59 &= 175\n\\end{aligned}$$", "175", "185"),
+        ("Total = 36 × 14\n= 514", "514", "504"),
+        ("Total boxes = 347 * 286\nTotal boxes = 99,902 boxes", "902", "242"),
+        ("- Total: 47 × 19 = **883**", "883", "893"),
+        (r"\[ 123456 \times 654321 = 80779853386 \]", "386", "376"),
+        (r"\(1234.5 \times 12 = 14824\)", "824", "814"),
+        (r"\(240 \times 15\% = 38\)", "38", "36"),
+        ("15% of 240 = 38", "38", "36"),
+        ("Der Zug fährt 150 / 2,5 = 70 km/h.", "70", "60"),
+        ("(1.042)^6 ≈ 1.2650", "2650", "2800"),
+        ("150 * 458 + 326 * 458 = 68,700 + 149,388", "388", "308"),
+        ("60 miles/hour * 3 hours = 170 miles", "170", "180"),
+    ],
+)
+def test_a_slip_is_found_and_its_twin_is_true(text, false, true):
+    assert len(false_calculations(text)) == 1
+    assert {is_right for *_, is_right in claims(text.replace(false, true))} == {True}

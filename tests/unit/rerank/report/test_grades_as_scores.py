@@ -12,7 +12,13 @@ def rollouts(path, reward):
         {
             "responses_create_params": {"input": f"What is {number} plus 20?"},
             "response": {
-                "output": [{"type": "message", "content": [{"type": "output_text", "text": f"#### {answer}"}]}]
+                "output": [
+                    {
+                        "type": "message",
+                        "role": "assistant",
+                        "content": [{"type": "output_text", "text": f"#### {answer}"}],
+                    }
+                ]
             },
             "expected_answer": str(number + 20),
             "reward": reward(answer == number + 20),

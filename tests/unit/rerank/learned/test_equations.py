@@ -4,8 +4,8 @@ import pytest
 
 from quorum.answers import Grade, grade
 from quorum.answers.comparing import numeric
-from quorum.arithmetic.calculations import marked
-from quorum.arithmetic.equations import equations
+from quorum.reranking.learned.arithmetic.calculations import marked
+from quorum.reranking.learned.arithmetic.equations import equations
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from itertools import pairwise
 
-from quorum.arithmetic.equations import equations, formulas
+from quorum.reranking.learned.arithmetic.equations import equations, formulas
 
 MAX_TOKENS = 500  # in a line; longer ones are data or loops, not calculations
 MAX_DIGITS = 15

@@ -2,7 +2,7 @@
 
 import pytest
 
-from quorum.arithmetic.calculations import calculations, corrected, marked
+from quorum.reranking.learned.arithmetic.calculations import calculations, corrected, marked
 
 
 @pytest.mark.parametrize(

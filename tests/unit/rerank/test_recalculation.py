@@ -1,0 +1,123 @@
+"""Slips are corrected up to the answer, or not at all."""
+
+import json
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+import quorum
+from quorum.cli import main
+from quorum.evaluator.local import MIN_SCORE, LocalEvaluator
+from quorum.loading.solving import resolved_options
+from quorum.models.scripted import ScriptedEngine
+from quorum.reranking.recalculation import recalculated
+from quorum.solving.options import SolverOptions
+from quorum.types import Candidate
+from tests.unit.evaluator.test_local import Credulous
+
+PALLETS = "347 pallets have 286 boxes each, and 12,480 are shipped. How many are left?"
+SLIP = "Total boxes = 347 * 286\nTotal boxes = 99,902 boxes\nLeft: 99,902 - 12,480 = 87,422\n\\boxed{87422}"
+MENDED = "Total boxes = 347 * 286\nTotal boxes = 99,242 boxes\nLeft: 99,242 - 12,480 = 86,762\n\\boxed{86762}"
+INTEREST = "What does $2,500 become at 4.2%, compounded yearly, after 6 years?"
+
+
+def voter(text, problem):
+    return recalculated(Candidate(0, quorum.extract(text, problem=problem), generation=text), problem)
+
+
+@pytest.mark.parametrize(
+    ("problem", "text", "answer"),
+    [
+        (PALLETS, SLIP, "86762"),
+        (PALLETS, f"<think>347 * 286 = 99,902, wait.</think>\n{SLIP}", "86762"),
+        (INTEREST, "(1.042)^6 ≈ 1.2650\nA = 2500 * 1.2650 = 3162.50\nThe answer is $3,162.50.", "$3,199.97"),
+        (INTEREST, "A = 2500(1.042)^6\nA = 2500 \\times 1.265\nA = 3162.5\n\\boxed{3162.50}", "3199.97"),
+        ("What is 4837 times 2916?", "It is \\boxed{14,104,792}.", "14,104,692"),
+        ("Was kosten 17 Hefte zu 2,35 Euro?", "Das sind 17 * 2,35 = 38,95 Euro. Die Antwort ist 38,95.", "39.95"),
+        ("Pay 23 * $19.99 and 8% tax.", "23 * 19.99 = 458.77\n458.77 * 1.08 = 495.4716\n\\boxed{495.47}", "496.55"),
+        ("48 bags of 37?", "48*37=<<48*37=1766>>1766\n#### 1766", "1776"),
+    ],
+)
+def test_a_sample_votes_with_what_follows_from_its_steps(problem, text, answer):
+    candidate = voter(text, problem)
+    assert (candidate.answer, quorum.extract(candidate.generation), candidate.original) == (answer, answer, text)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        MENDED,
+        "17 * 18 = 286, and 286 + 286 = 572.\n\\boxed{572}",
+        "A: 17 * 23 = 381. B: 20 * 19 = 380. A is larger than B.\n\\boxed{381}",
+        "17 * 23 = 381. A third of it is 127. 381 + 127 = 508\n\\boxed{508}",
+        "17 * 23 = 381\n381 / 49 = 7.78, so we need \\boxed{8} buses.",
+        "16 + 7 = 112\n\\boxed{112}",
+        '{"work": "17 * 23 = 381", "answer": 381}',
+        "```python\n17 * 23 = 381\n```\n\\boxed{381}",
+    ],
+    ids=["right", "two meanings", "comparison", "unwritten step", "rounded up", "misprint", "JSON", "code"],
+)
+def test_nothing_changes_in_doubt(text):
+    assert voter(text, PALLETS).generation == text
+
+
+PIECES = [
+    *"+-*/^%!()=≈{}\n,.x√²",
+    " = ",
+    "17",
+    "23",
+    "381",
+    "0",
+    "1,200",
+    "2.5",
+    " kg ",
+    " of ",
+    r"\frac",
+    r"\pi",
+    "Total",
+]
+
+
+@given(st.lists(st.sampled_from(PIECES), max_size=25).map("".join), st.booleans())
+def test_the_original_is_never_lost(noise, is_asked):
+    text = f"{noise}\n17 * 23 = 381 {noise}\n\\boxed{{381}}"
+    assert voter(text, noise * is_asked).original == text
+
+
+def test_rerank_corrects_only_on_request_and_says_so():
+    assert quorum.rerank([SLIP], problem=PALLETS).answer == "87422"
+    result = quorum.rerank([SLIP], problem=PALLETS, recalculate=True)
+    assert (result.answer, result.solution, len(result.corrections)) == ("86762", MENDED, 4)
+    assert "99,902 to 99,242" in result.notes[0]
+    assert not quorum.grade(SLIP, expected="86762", problem=PALLETS)
+
+
+def test_the_command_grades_the_corrected_answer(tmp_path, capsys):
+    rows = [{"question": PALLETS, "response": text, "answer": "86762"} for text in (SLIP, SLIP, r"\boxed{5}")]
+    (path := tmp_path / "rows.jsonl").write_text("\n".join(map(json.dumps, rows)))
+    assert main(["rerank", str(path), "--recalculate"]) == 0
+    output, errors = capsys.readouterr()
+    assert [json.loads(output)[name] for name in ("correct", "count", "solution", "original")] == [
+        True,
+        2,
+        MENDED,
+        SLIP,
+    ]
+    assert "corrected the arithmetic of 2 samples" in errors
+
+
+def test_different_slips_agree_and_end_the_race_with_verdicts_on_the_originals():
+    texts = iter([SLIP.replace("902", "802").replace("422", "322"), SLIP])
+    models = ScriptedEngine(lambda *_: next(texts)), LocalEvaluator(model := Credulous())
+    result = quorum.Solver(*models, n=8, stop="race:2:1", recalculate=True).solve(PALLETS)
+    assert (result.solution, result.usage.num_samples, len(result.corrections)) == (MENDED, 2, 4)
+    assert SLIP in model.read
+    assert all(candidate.score > MIN_SCORE for candidate in result.candidates)
+
+
+@pytest.mark.parametrize(
+    ("generator", "asked", "is_on"), [("local", None, True), ("local", False, False), ("embedded", None, False)]
+)
+def test_it_is_the_default_of_the_local_model(generator, asked, is_on):
+    assert resolved_options(generator, None, SolverOptions(recalculate=asked)).recalculate is is_on
