@@ -11,6 +11,7 @@ from tests.chat_server import ChatServer, serving
 from tests.processes import wait_until
 from tests.unit.rerank.test_recalculation import MENDED, PALLETS, SLIP
 
+pytestmark = needs_browser
 AS_JSON = json.dumps({"steps": SLIP, "answer": 87422})
 CHAT = {"model": "quorum", "messages": [{"role": "user", "content": PALLETS}]}
 
@@ -52,7 +53,6 @@ def test_given_solutions_are_corrected_on_request(client):
     assert client.post("/v1/rerank", json=body | {"recalculate": True}).json()["solution"] == MENDED
 
 
-@needs_browser
 def test_the_page_strikes_the_old_number_out(client):
     with launched() as browser:
         page = browser.new_page()

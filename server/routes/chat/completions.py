@@ -200,6 +200,7 @@ def _usage(answer: Mapping[str, Any]) -> dict[str, Any]:
 def _about(answer: Mapping[str, Any]) -> dict[str, Any]:
     is_alone = answer["usage"]["num_samples"] == 1
     about = {**{name: answer[name] for name in _ABOUT}, "voted": bool(answer["clusters"]) and not is_alone}
+    about |= {name: answer[name] for name in ("corrections", "original") if name in answer}
     if answer["reply"] is not None and not about["voted"]:
         about["notes"] = [ONE_SAMPLE if is_alone else NOT_VOTED, *answer["notes"]]
     return about
