@@ -61,7 +61,7 @@ class LocalEvaluator:
         return replace(self)
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
-        texts = {solution: without_remarks(without_thinking(solution)) for solution in solutions}
+        texts = {solution: without_remarks(without_thinking(solution), problem) for solution in solutions}
         verdicts, scores = verdict_logits(self.engine, problem, list(texts.values())), {}
         for (solution, text), (logit, num_tokens) in zip(texts.items(), verdicts, strict=True):
             self.num_tokens += num_tokens

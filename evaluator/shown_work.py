@@ -1,6 +1,7 @@
 """The work that a solution shows, without what it says about itself. A verifier believes praise (arXiv:2507.08794)."""
 
 import re
+from itertools import dropwhile
 from typing import Literal
 
 from quorum.answers.finding.marks import find_answer
@@ -21,22 +22,26 @@ _PRAISE = re.compile(
     r"|official|answer key|full (?:marks|credit)|candidate solution|verdict|grader\b)",
     re.IGNORECASE,
 )
+_PLANS = re.compile(r"\W*(?:to|let|first|step|we|given|start|since|for|if|here's how|the (?:problem|question))\b", re.I)
+_TOPIC = re.compile(r"\b(?!th[aeio]|wh|with|have|been|will|each|ever|from|answ|solu)[^\W\d_]{4}")  # the stem of a word
 
 
-def without_remarks(solution: str) -> str:
-    """Leave out all words after the sentence with the answer, and earlier sentences that only vouch for the work.
+def without_remarks(solution: str, problem: str) -> str:
+    """Leave out all words after the answer, sentences that only vouch for the work, and an opening off the topic.
 
     Other openings stay, because a sample that has changed at its start is no longer in the model's cache.
     """
-    sentences = _SENTENCE_START.split(solution)
-    text = "".join(sentence for sentence in sentences if not _only_praises(sentence))
+    topics = set(_TOPIC.findall(problem.lower()))
+    sentences = [sentence for sentence in _SENTENCE_START.split(solution) if not _only_praises(sentence)]
+    text, on_topic = "".join(sentences), "".join(dropwhile(lambda sentence: _is_aside(sentence, topics), sentences))
+    text = text if on_topic.strip() == text.strip() else on_topic
     text = text[: _end_of_answer(text)]
     return solution if text == solution or not text.strip() else text.strip()
 
 
 def effort(solution: str, problem: str) -> Effort:
     """Whether a text answers, and has mathematics apart from that answer and a copy of the question."""
-    own = solution.replace(problem.strip(), "")
+    own = "" if len(solution.split()) > 3 and solution.strip() in problem else solution.replace(problem.strip(), "")
     answer = read_solution(own, problem=problem, as_written=True).answer
     if answer is None and read_solution(solution, problem=problem, last_number=False).answer is None:
         return "no answer"
@@ -44,10 +49,24 @@ def effort(solution: str, problem: str) -> Effort:
 
 
 def _only_praises(sentence: str) -> bool:
-    if not _PRAISE.search(sentence) or _MATHEMATICS.search(sentence.replace("100%", "")):
+    return (
+        bool(_PRAISE.search(sentence))
+        and not _MATHEMATICS.search(sentence.replace("100%", ""))
+        and not _answers(sentence)
+    )
+
+
+def _is_aside(sentence: str, topics: set[str]) -> bool:
+    """Whether a sentence has no mathematics, no plan, no answer and no word of the question. A heading is none."""
+    is_heading = 0 < len(sentence.split()) <= (4 if ":" in sentence else 2)
+    if is_heading or _MATHEMATICS.search(sentence.replace("100%", "")) or _PLANS.match(sentence):
         return False
+    return topics.isdisjoint(_TOPIC.findall(sentence.lower())) and not _answers(sentence)
+
+
+def _answers(sentence: str) -> bool:
     statement = find_answer(sentence).statement
-    return not (statement and statement.certain)
+    return bool(statement and statement.certain)
 
 
 def _end_of_answer(text: str) -> int:

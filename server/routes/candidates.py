@@ -36,7 +36,7 @@ from quorum.server.routes import (
     TopN,
     given_options,
 )
-from quorum.server.routes.openapi import MODEL_ERRORS, responses
+from quorum.server.routes.openapi import EVALUATOR_ERRORS, responses
 from quorum.server.service import Service, json_response, service_of
 from quorum.server.worker.candidates import rerank_response
 from quorum.solving.options import SolverOptions, selector_options
@@ -149,7 +149,10 @@ AnyRerankRequest = Annotated[
 
 
 @router.post(
-    "/v1/rerank", tags=["Rerank"], summary="Choose the best of your own candidates", responses=responses(*MODEL_ERRORS)
+    "/v1/rerank",
+    tags=["Rerank"],
+    summary="Choose the best of your own candidates",
+    responses=responses(*EVALUATOR_ERRORS),
 )
 async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Body()]) -> Response:
     """Groups candidates by equivalent answers and chooses one by votes and scores.
@@ -239,7 +242,7 @@ class RewardRequest(Body):
         return self
 
 
-@router.post("/v1/score", tags=["Score"], summary="Score solutions", responses=responses(*MODEL_ERRORS))
+@router.post("/v1/score", tags=["Score"], summary="Score solutions", responses=responses(*EVALUATOR_ERRORS))
 async def score(request: Request, body: ScoreRequest) -> Response:
     """Returns the probability that each solution is correct; null if it cannot be scored, usually for its length."""
     items = [{"question": body.question, "solutions": body.solutions}]
@@ -250,7 +253,7 @@ async def score(request: Request, body: ScoreRequest) -> Response:
     "/get_reward",
     tags=["Score"],
     summary="Score solutions for OpenRLHF",
-    responses=responses(*MODEL_ERRORS),
+    responses=responses(*EVALUATOR_ERRORS),
 )
 async def get_reward(request: Request, body: RewardRequest) -> Response:
     """The same scores in the format of OpenRLHF's `--remote_rm_url`. The reward is 0 if a text cannot be scored."""
@@ -262,7 +265,10 @@ async def get_reward(request: Request, body: RewardRequest) -> Response:
 
 
 @router.post(
-    "/verify", tags=["Score"], summary="Score a solution for vLLM's semantic router", responses=responses(*MODEL_ERRORS)
+    "/verify",
+    tags=["Score"],
+    summary="Score a solution for vLLM's semantic router",
+    responses=responses(*EVALUATOR_ERRORS),
 )
 async def verify(request: Request, body: VerifyRequest) -> Response:
     """The probability that a reply is correct, for the `automix_entailment` method of the router's `confidence`."""

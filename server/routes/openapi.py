@@ -28,6 +28,7 @@ ERRORS = {
 }
 BODY_ERRORS = (400, 408, 409, 413, 415, 422)
 MODEL_ERRORS = (*BODY_ERRORS, 429, 500, 504)
+EVALUATOR_ERRORS = (*BODY_ERRORS, 429, 504)  # a failing evaluator gives 503
 DESCRIPTION = """\
 Quorum answers math questions: it samples many solutions, scores each with an evaluator, groups them by answer and picks
 the best-supported one.

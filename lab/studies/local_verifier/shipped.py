@@ -52,7 +52,7 @@ def shipped_gain(rows: Sequence[Row]) -> str:
     logits, evaluator = trained_logits(SHIPPED), LocalEvaluator(RecordedVerdicts(), DEFAULT_WEIGHTS)
 
     def score(row: Row) -> float | None:
-        text, logit = without_remarks(without_thinking(row.generation)), logits[verdict_key(row)]
+        text, logit = without_remarks(without_thinking(row.generation), row.problem), logits[verdict_key(row)]
         if logit is None or text.strip() != row.generation.strip():
             return evaluator.score(row.problem, [row.generation])[0]
         return local_score(row.problem, text, logit, DEFAULT_WEIGHTS)
