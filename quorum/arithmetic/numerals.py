@@ -64,7 +64,7 @@ def numerals(text: str) -> list[Numeral]:
 def read_numeral(match: re.Match[str], *, has_commas: bool) -> Numeral | None:
     """None for digits that are no single number, such as `1,2,3`."""
     parts = _parts(match[0], has_commas) if len(match[0]) <= MAX_CHARS else None
-    return None if parts is None else Numeral(*match.span(), *parts)
+    return None if parts is None else Numeral(match.start(), match.end(), *parts)
 
 
 @lru_cache(maxsize=16_384)

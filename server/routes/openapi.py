@@ -23,7 +23,7 @@ ERRORS = {
     422: "A field is invalid, or the models cannot do what the request asks.",
     429: "The API key reached its limit. Retry after the seconds in `Retry-After`.",
     500: "Internal error. The server's log has the details under the request ID.",
-    503: "The server is busy, starting or shutting down. Retry after the seconds in `Retry-After`.",
+    503: "The server is busy, starting or stopping, or a model failed. Retry after the seconds in `Retry-After`.",
     504: "The request timed out.",
 }
 BODY_ERRORS = (400, 408, 409, 413, 415, 422)
