@@ -9,7 +9,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from quorum.api.solving import SolvedProblem, Solver
+from quorum.api.solving import Solver
 from quorum.cli import main
 from quorum.evaluator.calibration import ChoiceCalibration, EvaluatorCalibration, ScoreMap, Threshold
 from quorum.evaluator.generative.reply_evaluator import LabelEvaluator
@@ -17,7 +17,7 @@ from quorum.loading import by_name as load
 from quorum.models.model_folder import ModelCard, write_card
 from quorum.models.prompts import LABELS
 from quorum.models.scripted import ScriptedEngine
-from quorum.types import Problem
+from quorum.solving.solver import ProblemSolver
 from tests.tiny_models import save_tiny_model
 
 NOTICE = "A demonstration model for tests."
@@ -153,15 +153,15 @@ def test_an_interrupted_file_resumes(
 ) -> None:
     path, output = tmp_path / "problems.jsonl", tmp_path / "answers.txt"
     path.write_text("".join(json.dumps({"id": name, "problem": QUESTION}) + "\n" for name in "abc"))
-    solve, asked = Solver.solve, []
+    events, asked = ProblemSolver.events, []
 
-    def interrupted_at_b(solver: Solver, question: Problem) -> SolvedProblem:
+    def interrupted_at_b(solver, question, **options):
         asked.append(question.id)
         if asked == ["a", "b"]:
             raise KeyboardInterrupt
-        return solve(solver, question)
+        return events(solver, question, **options)
 
-    monkeypatch.setattr(Solver, "solve", interrupted_at_b)
+    monkeypatch.setattr(ProblemSolver, "events", interrupted_at_b)
     command = ["solve", "--input", str(path), "-o", str(output)]
     assert main(command) == 130
     assert "To resume, run: quorum solve" in capfd.readouterr().err
@@ -181,7 +181,7 @@ def test_an_unfinished_file_of_an_older_version_resumes(
     path.write_text("".join(json.dumps({"id": name, "problem": QUESTION}) + "\n" for name in "ab"))
     command = ["solve", "--input", str(path), "-o", str(output)]
     with monkeypatch.context() as patched:
-        patched.setattr(Solver, "solve", Mock(side_effect=[Solver().solve(QUESTION), KeyboardInterrupt]))
+        patched.setattr(ProblemSolver, "events", Mock(side_effect=[list(Solver().events(QUESTION)), KeyboardInterrupt]))
         assert main(command) == 130
     manifest = tmp_path / "answers.txt.part" / "manifest.json"
     record = json.loads(manifest.read_text())
