@@ -108,7 +108,9 @@ def _finished(output: Path, settings: Mapping[str, Any]) -> RerankSummary | None
 
 
 def _run_hash(output: Path, settings: Mapping[str, Any]) -> str:
-    return json_hash([settings, content_digest(output)])
+    """Version 0.4 had no `recalculate`, and its finished runs must keep their hash."""
+    kept = {name: value for name, value in settings.items() if name != "recalculate" or value}
+    return json_hash([kept, content_digest(output)])
 
 
 def _summary(fields: Mapping[str, Any]) -> RerankSummary:

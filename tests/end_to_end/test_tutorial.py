@@ -71,5 +71,6 @@ def test_a_script_that_serves_without_a_guard_ends_with_the_fix(tmp_path):
 @pytest.mark.parametrize("scores", [[], [0.1], [0.1, 0.2, 0.9]])
 def test_an_own_evaluator_must_score_each_solution(scores):
     evaluator = SimpleNamespace(name="mine", num_tokens=0, score=lambda *_: scores)
-    with pytest.raises(quorum.QuorumError, match=f"one score for each solution, but gave {len(scores)} for 2"):
-        quorum.rerank(["#### 4", "#### 3", "#### 3"], problem="How many?", evaluator=evaluator)
+    result = quorum.rerank(["#### 4", "#### 3", "#### 3"], problem="How many?", evaluator=evaluator)
+    assert (result.answer, result.degraded) == ("3", True)
+    assert f"one score for each solution, but gave {len(scores)} for 2" in result.notes[0]
