@@ -71,9 +71,10 @@ def _answers(sentence: str) -> bool:
 
 def _end_of_answer(text: str) -> int:
     """Where the first sentence in words begins after the last marked answer, or else after the last number."""
-    statement = find_answer(text).statement
-    if statement and statement.certain and (place := text.find(statement.answer, statement.start)) >= 0:
-        place += len(statement.answer) - 1
+    statement, box = find_answer(text).statement, text.rfind("\\boxed")
+    answer = statement.answer if statement and statement.certain else None
+    if answer and (place := text.find(answer, box) if box >= 0 else text.rfind(answer)) >= 0:
+        place += len(answer) - 1
     else:
         place = max((found.start() for found in _MATHEMATICS.finditer(text)), default=len(text))
     starts = [found.start() for found in _SENTENCE_START.finditer(text, place + 1)]

@@ -78,3 +78,9 @@ def test_the_model_does_not_read_praise(praised):
     LocalEvaluator(plain := Credulous()).score(QUESTION, [WRONG])
     LocalEvaluator(flattered := Credulous()).score(QUESTION, [praised])
     assert flattered.read == plain.read
+
+
+def test_the_model_reads_a_long_solution_up_to_its_box():
+    solution = "We have 8 cases.\n\n" + "The next one has 2 points.\n\n" * 150 + "Thus, there are \\(\\boxed{8}\\)."
+    LocalEvaluator(model := Credulous()).score(QUESTION, [solution])
+    assert solution in model.read
