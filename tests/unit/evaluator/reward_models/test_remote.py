@@ -31,13 +31,13 @@ def test_scores_are_those_of_the_model(kind: str) -> None:
         right, wrong, same, empty, long = evaluator.score(
             PROBLEM, [RIGHT, WRONG, f"{RIGHT}\n<|im_end|>", "", "1" * (LIMIT + 1)]
         )
-        _, body = server.asked[-1]
     assert right is not None
     assert wrong is not None
     assert 0 < wrong < 0.5 < right < 1
     assert (same, empty, long) == (right, None, None)
     if server.kind == "classify" and server.has_template:
         assert right == pytest.approx(activated(logits(RIGHT, server.num_labels))[-1])
+        body = next(body for _, body in server.asked if PROBLEM in str(body))  # requests arrive in any order
         assert body["messages"][0] == {"role": "user", "content": PROBLEM}
     assert ("not probabilities" in (evaluator.note or "")) == (server.num_labels == 1)
     assert ("plain text" in (evaluator.note or "")) == (kind in ("vLLM, no template", "SGLang"))
