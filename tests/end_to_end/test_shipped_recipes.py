@@ -90,6 +90,6 @@ def test_a_dry_run_on_eight_gpus(name: str, cache: Path, capsys: pytest.CaptureF
     assert main([*command(name, cache / "shallow", settings), "--dry-run", "--gpus", "8", "--gpu-memory", "24"]) == 0
     output = capsys.readouterr().out
     shares, busy = (list(map(float, re.findall(rf"{row} +([\d.]+)", output))) for row in ("real tokens", "with work"))
-    assert len(shares) == (2 if "generator" in fields else 1)
+    assert len(shares) == (2 if "generator" in fields else 1) + ("self_sampling" in fields)
     assert min(shares) >= 90, output
     assert not name.endswith("8x80gb") or min(busy) == 8, output
