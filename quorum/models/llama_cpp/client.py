@@ -75,6 +75,13 @@ class LlamaClient:
         finally:
             (self._server.folder / file["filename"]).unlink(missing_ok=True)
 
+    async def save(self, slot: int, filename: str) -> None:
+        """Write a slot's cache into the server's folder."""
+        await self._send(f"/slots/{slot}?action=save", {"filename": filename})
+
+    async def restore(self, slot: int, filename: str) -> None:
+        await self._send(f"/slots/{slot}?action=restore", {"filename": filename})
+
     async def _idle_slots(self) -> list[int]:
         return [slot["id"] for slot in await self._send("/slots") if not slot["is_processing"]]
 

@@ -1,6 +1,6 @@
 """What recalculation gains on SmolLM3's recorded samples, or on the first four samples of each problem in some files.
 
-python -m lab.studies.recalculation [FILE ...]
+python -m lab.studies.recalculation.votes [FILE ...]
 """
 
 import sys

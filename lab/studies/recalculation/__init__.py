@@ -1,0 +1,1 @@
+"""What recalculation gains: `problems` fixes new sets, `record` runs the model, `races` replays it."""
