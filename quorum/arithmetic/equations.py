@@ -1,15 +1,19 @@
 """Find the expressions that a text sets equal: in one line, across lines, and under a repeated label."""
 
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from fractions import Fraction
 from itertools import pairwise
 from typing import NamedTuple
 
-from quorum.arithmetic.expressions import Expression, Operation, Parser, evaluate, is_single
+from quorum.arithmetic.expressions import Expression, Operation, Parser, evaluate, is_single, operands
+from quorum.arithmetic.numerals import numerals
 from quorum.arithmetic.tokens import Token, tokens
 
 MAX_TOKENS = 120  # between two signs of equality
 MAX_ATTEMPTS = 6  # to find where an expression starts
+NEAR = Fraction(1, 20)  # a number within this share of a value is meant to be that value
+_STEP_NUMBER = re.compile(r"^\W*(?:step \d+|\d{1,2}[.)]\s)", re.IGNORECASE | re.MULTILINE)
 _CONTINUES = ("equals", "plus", "minus", "times", "over")
 _PREPOSITIONS = ("in", "for", "over", "after", "on", "from", "during")
 
@@ -58,7 +62,7 @@ def equations(text: str, *, has_commas: bool) -> Iterator[Equation]:
             if left and right and not (is_single(left.expression) and is_single(right.expression)):
                 if number and len(left.tokens) < len(before):  # Growth = height in 2018 * 10% = 11
                     left = left._replace(is_whole=False)
-                yield Equation(left, right, is_approximate=sign.text in ("≈", r"\approx"))
+                yield Equation(left, right, is_approximate=sign.text not in ("=", "＝"))
         previous = parts
 
 
@@ -88,7 +92,7 @@ def _chains(found: Iterable[Token]) -> Iterator[tuple[list[Part], list[Token]]]:
 def _repeats_label(previous: Sequence[Part], parts: Sequence[Part], text: str) -> bool:
     """Whether `Total = 3 * 4` is followed by `Total = 12`. But `x = 1/2` and `x = 3` may be two solutions."""
     label, last = parts[0], previous[-1]
-    if not label or [token.text for token in label] != [token.text for token in previous[0]]:
+    if not label or _name(label) != _name(previous[0]):
         return False
     if sum((token.kind == "open") - (token.kind == "close") for token in label):  # P(X = 4)
         return False
@@ -96,11 +100,27 @@ def _repeats_label(previous: Sequence[Part], parts: Sequence[Part], text: str) -
     if side is None or is_single(side.expression) or len(side.tokens) < len(last) or (own and own.is_whole):
         return False
     gap = text[last[-1].end : label[0].start]
+    if _is_result(side, leading(parts[1]), gap):
+        return True
     between = [token.kind for token in tokens(gap, has_commas=False)]
     if label[0].kind == "word":
         return "line" in between and not any(map(str.isdigit, gap))
     is_fraction = isinstance(side.expression, Operation) and side.expression.name in ("over", "negative", "root")
     return "line" in between and set(between) <= {"line", "edge"} and (not is_fraction or len(parts) == 2)
+
+
+def _name(label: Part) -> list[str]:
+    """A sentence may capitalize a word, but `r` and `R` differ."""
+    return [token.text.lower() if token.kind == "word" else token.text for token in label]
+
+
+def _is_result(calculation: Side, later: Side | None, gap: str) -> bool:
+    """Whether a number on a later line is near the value, and the words between them bring no other number."""
+    if later is None or "\n" not in gap or not is_single(later.expression):
+        return False
+    named = {numeral.value for numeral in numerals(_STEP_NUMBER.sub("", gap))}
+    is_near = abs(later.value - calculation.value) < NEAR * abs(calculation.value)
+    return is_near and named <= {numeral.value for numeral in operands(calculation.expression)}
 
 
 def leading(part: Sequence[Token]) -> Side | None:

@@ -22,6 +22,7 @@ _REFUTED = re.compile(
 )
 _REMAINDER = re.compile(r"remainder|left over|\bR ?\d|\brest\b|余", re.IGNORECASE)
 _DASH_OR_SHARE = re.compile(r"[-–] |\d+/\d+ of [a-z]")  # Ann - 3 * 4 = 12; 3/5 of the hats = 30
+_CARRY = re.compile(r"\b(?:carry|carried|borrow)(?: the)? \d\b", re.IGNORECASE)  # one column of a long addition
 _CLOCK = re.compile(r"\d ?[ap]\.?m\b|o'clock", re.IGNORECASE)
 _DIMENSIONS = [
     set(units.split())
@@ -47,10 +48,12 @@ def may_mean_otherwise(equation: Equation, text: str, problem: str) -> bool:
     if not (left.is_whole and right.is_whole) or is_single(left.expression):  # `25 = 5 * 4` tests or converts a value
         return True
     after, names = text[end : end + REACH], {operation.name for operation in operations(left.expression)}
+    rest_of_line = after.partition("\n")[0]
     return bool(
         _TESTED.search(text[max(0, start - REACH) : start])
         or _REFUTED.match(after)
-        or ("over" in names and _REMAINDER.search(after.partition("\n")[0]))
+        or ("over" in names and _REMAINDER.search(rest_of_line))
+        or _CARRY.search(rest_of_line)
         or _CLOCK.search(text, start, end + 10)
         or text[end - 1] == "!"
         or _DASH_OR_SHARE.match(text, start, end)

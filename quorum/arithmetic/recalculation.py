@@ -17,7 +17,8 @@ from quorum.types import Correction
 
 MAX_NUMBERS = 500
 MAX_DECIMALS = 4  # that a corrected number gets beyond those of the written one
-CONSTANTS = frozenset(map(Fraction, (*range(13), 16, 24, 30, 52, 60, 100, 360, 365, 1000, 3600)))
+CENT_DECIMALS = 2  # with more, a number was rounded only to write it down
+CONSTANTS = frozenset(map(Fraction, (0.25, 0.5, *range(13), 16, 24, 30, 52, 60, 100, 360, 365, 1000, 3600)))
 
 _DECIDES = re.compile(
     r"(?<![<>=-])[<>≤≥](?![<>])|\\[lg]eq?\b|\b(?:(?:is|are|not) (?:still )?(?:\w+er|more|less) than|exceeds?|enough"
@@ -64,8 +65,9 @@ class Trace:
     def __init__(self, problem: str, *, rounds_to_whole: bool) -> None:
         self.changed: dict[Fraction, Meaning] = {}
         self.unexplained: set[Fraction] = set()  # appeared after a slip without a step, so they may depend on it
-        self._unchanged = set(given_values(problem) | CONSTANTS)
-        self._values: dict[int, Fraction] = {}
+        self._given = given_values(problem) | CONSTANTS
+        self._unchanged = set(self._given)
+        self._unrounded: dict[Fraction, Fraction] = {}  # what right results such as 2.6667 stand for
         self._rounds_to_whole = rounds_to_whole
 
     def mention(self, numeral: Numeral) -> None:
@@ -78,19 +80,19 @@ class Trace:
                 if self.changed and not self._is_part(written):
                     self.unexplained.add(written)
                 self._unchanged.add(written)
-        if written in self.changed:
-            self._values[numeral.start] = self.changed[written].value
 
     def result(self, step: Step, *, is_approximate: bool) -> None:
         written, used = step.result.value, operands(step.expression)
         if any(numeral.value in self.unexplained for numeral in used):
             self.unexplained.add(written)
-        if step.is_right and not any(numeral.start in self._values for numeral in used):
+        value = step.scale * evaluate(step.expression, {numeral.start: self._value(numeral) for numeral in used})
+        if step.is_right and not any(numeral.value in self.changed for numeral in used):
             if written in self.changed:
                 raise Uncertain
+            if step.result.decimals > CENT_DECIMALS and written not in self._given:
+                self._unrounded[written] = value
             self._unchanged.add(written)
             return
-        value = step.scale * evaluate(step.expression, self._values)
         if value == written and written not in self.changed:
             self._unchanged.add(written)
             return
@@ -98,7 +100,10 @@ class Trace:
         is_ambiguous = written in self._unchanged or self.changed.setdefault(written, meaning).value != value
         if is_ambiguous or not 0 < value < 10**60 or not (step.is_right or _is_slip(step)):
             raise Uncertain
-        self._values[step.result.start] = value
+
+    def _value(self, numeral: Numeral) -> Fraction:
+        written = numeral.value
+        return self.changed[written].value if written in self.changed else self._unrounded.get(written, written)
 
     def _is_rounded(self, numeral: Numeral, old: Fraction, new: Fraction) -> bool:
         """Whether a number is `old`, rounded in a way that is certain for `new`. 7.8 buses may have been rounded up."""

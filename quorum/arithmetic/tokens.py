@@ -10,7 +10,8 @@ _UNSPACED = "\u0e00-\u0e7f\u3040-\u9fff"  # scripts whose words touch their numb
 _LETTER = r"(?:[^\W\d_²³¼-¾⅐-⅞⁰-₉π]|[\u0900-\u0e7f])"
 _PATTERNS = {  # the first that matches decides
     "line": r"(?:\n|\A)[ \t]*+(?:[-*•]|\d{1,2}[.)])[ \t]|\n|\\\\",
-    "other": r"\d++(?:(?::| : )\d++)++|\d++-[a-z]{2,}|(?<!\d)\.\.\.|[<>!=]=|```(?s:.*?)(?:```|\Z)",  # 7:40, 2-year
+    "other": r"\d++(?:(?::| : )\d++)++|\d++-[a-z]{2,}|0x[0-9a-fA-F]++"  # 7:40, 2-year, 0x1f
+    r"|(?<!\d)\.\.\.|[<>!=]=|```(?s:.*?)(?:```|\Z)",
     "number": NUMERAL,
     "prose": r"(?:(?<=\n)|(?<=[.:] )|\A)[A-Za-z#][^\n=≈＝.:\\`]*+(?=[.:]\s)",  # a whole sentence, to save time
     "power": r"\^|(?<=[\d)])\*\*(?=[\d(])|(?<=[\d)] )\*\*(?= [\d(])",
@@ -18,7 +19,7 @@ _PATTERNS = {  # the first that matches decides
     "skip": r"\*\*|\\?\$|[€£¥₹&~`\"\r\u00a0]|(?<=\d)(?:\\l?dots|…)"
     r"|\\[,;:! ]|\\(?:left|right|[bB]igg?|displaystyle|boxed|mathbf)\b",
     "stop": r"<<|>>|[-=]>|[.,;:?。，：；→⇒]|\\(?:q?quad|implies|Rightarrow|therefore)\b",
-    "equals": r"[=≈＝]|\\approx(?![a-z])",
+    "equals": r"[=≈＝](?: (?:approximately|about|roughly)(?= \$?\d))?|\\approx(?![a-z])",
     "times": r"[*×·⋅]|\\(?:times|cdot|\*)(?![a-z])|(?<= )[xX](?= [\d$(])|(?<=\d)x(?=[\d$])",
     "text": r"\\(?:text(?:bf|rm|it)?|mathrm|mbox) ?\{[^{}]{0,200}+\}",
     "word": rf"{_LETTER}++(?:['’_-]{_LETTER}++)*+",
