@@ -5,24 +5,26 @@ import json
 import shutil
 import sys
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
+from typing import Any
 
 import xllamacpp
 
-from quorum.errors import QuorumError
+from quorum.errors import InputError, QuorumError
 from quorum.installation import pip_command
 from quorum.models.llama_cpp.client import CHARACTERS_PER_TOKEN, LlamaClient
 from quorum.models.llama_cpp.model_file import ADAPTER, NAME, model_file
 from quorum.models.llama_cpp.processor import check_processor, speed_advice
 from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
+from quorum.models.llama_cpp.slot_pool import transcript
 from quorum.models.memory import GIB, available_bytes
 from quorum.models.openai_engine import OpenAIEngine
-from quorum.models.protocols import Completion, ReplyScore, Request, SamplingParams
+from quorum.models.protocols import Completion, ErrorReply, ReplyScore, Request, SamplingParams
 from quorum.models.remote.dialects import Dialect
-from quorum.models.remote.draw import ServerDraw
+from quorum.models.remote.draw import ServerDraw, Shared
 from quorum.models.remote.event_loop import run
 from quorum.models.remote.model_server import ModelServer
 from quorum.models.remote.replies import Reply
@@ -33,6 +35,9 @@ CONTEXTS = (32_768, 16_384, 8_192)  # tokens of all running samples; the first t
 BYTES_PER_TOKEN = 36 * 2 * 512 * 2  # the keys and values of SmolLM3-3B's layers, in fp16
 BUFFER_BYTES = GIB // 2
 TEMPLATE_TOKENS = 300  # the chat template adds at most so many
+FORWARDED_TOKENS = 4096  # the length limit of a request that passes through without one
+OWN_FIELDS = frozenset(("id_slot", "lora"))
+OWN_FIELDS_REFUSED = "the local model sets `id_slot` and `lora` itself. Remove them."
 CUDA_INDEX = "https://xorbitsai.github.io/xllamacpp/whl/cu128"
 _starting = threading.Lock()
 
@@ -41,7 +46,7 @@ class LlamaEngine(OpenAIEngine):
     """Samples from the local model. All engines of a process share one copy of it.
 
     Attributes:
-        keeps_cache: leave each finished sample in its slot, for `reply_logprobs`. Samples then cannot share a request,
+        keeps_cache: keep the cache of each finished sample for `reply_logprobs`. Samples then cannot share a request,
             because llama.cpp clears the slots of a request's further choices.
 
     Raises:
@@ -75,9 +80,19 @@ class LlamaEngine(OpenAIEngine):
         return super().is_up()
 
     def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
-        if self.keeps_cache:
-            params = replace(params, extra_body={**params.extra_body, "n": 1})
-        return _BudgetedDraw(self._shared, request, sample, params)
+        if OWN_FIELDS & params.extra_body.keys():
+            raise InputError(OWN_FIELDS_REFUSED)
+        return _BudgetedDraw(self._shared, request, sample, params, self._client if self.keeps_cache else None)
+
+    async def _forward(self, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]) -> None:
+        if OWN_FIELDS & body.keys():
+            raise ErrorReply(400, OWN_FIELDS_REFUSED)
+        limit = body.get("max_completion_tokens") or body.get("max_tokens") or FORWARDED_TOKENS
+        text = transcript(message.get("content") for message in body["messages"])
+        room = (body.get("n") or 1) * _room(json.dumps(body), limit)
+        async with _server().budget.reserved(room), _server().slots.taken(text) as slot:
+            own = {"id_slot": slot.number} if self.keeps_cache else {}
+            await super()._forward({**body, **own, "max_tokens": limit, "max_completion_tokens": limit}, on_event)
 
     def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
         """See `ReplyScorer`."""
@@ -86,16 +101,35 @@ class LlamaEngine(OpenAIEngine):
 
 
 class _BudgetedDraw(ServerDraw):
-    """A sample that starts once the cache has room for its whole length."""
+    """A sample that starts once the cache has room for its whole length. A `keeper` saves it for its verdict."""
+
+    def __init__(
+        self, shared: Shared, request: Request, sample: int, params: SamplingParams, keeper: LlamaClient | None
+    ) -> None:
+        super().__init__(shared, request, sample, params)
+        self._keeper = keeper
 
     async def _send(self, server: ModelServer) -> tuple[Reply, Dialect]:
         if not _server().is_running or _starting.locked():  # it has crashed since the sample was asked for
             await asyncio.to_thread(running_server)
-        request = self._request
-        prompt = request.prompt if request.is_raw else json.dumps(request.api_messages or request.chat_messages)
-        max_tokens = await server.token_limit(self._params) or sys.maxsize
-        async with _server().budget.reserved(TEMPLATE_TOKENS + len(prompt) // CHARACTERS_PER_TOKEN + max_tokens):
-            return await super()._send(server)
+        request, params = self._request, self._params
+        messages = request.api_messages or request.chat_messages
+        turns = [request.prompt] if request.is_raw else [message.get("content") for message in messages]
+        prompt = request.prompt if request.is_raw else json.dumps(messages)
+        async with _server().budget.reserved(_room(prompt, await server.token_limit(params) or sys.maxsize)):
+            if self._keeper is None:
+                return await super()._send(server)
+            async with _server().slots.taken(transcript(turns)) as slot:
+                self._params = replace(params, extra_body={**params.extra_body, "n": 1, "id_slot": slot.number})
+                reply, dialect = await super()._send(server)
+                slot.text = transcript([*turns, reply.text])
+                if len(turns) == 1 and not request.is_raw:  # a verdict reads no other turns
+                    await self._keeper.keep(slot)
+                return reply, dialect
+
+
+def _room(prompt: str, max_tokens: int) -> int:
+    return TEMPLATE_TOKENS + len(prompt) // CHARACTERS_PER_TOKEN + max_tokens
 
 
 def prepare() -> Path:

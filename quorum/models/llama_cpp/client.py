@@ -9,6 +9,7 @@ from typing import Any
 
 from quorum.errors import QuorumError
 from quorum.models.llama_cpp.server import LlamaServer
+from quorum.models.llama_cpp.slot_pool import Slot, transcript
 from quorum.models.openai_engine import TIMEOUT_S
 from quorum.models.protocols import ReplyScore
 from quorum.models.remote.connection import Connection
@@ -21,7 +22,7 @@ COPY_S = 5.0  # a copy takes milliseconds, unless another request has taken the 
 
 
 class LlamaClient:
-    """Reads from the caches of a server's slots. llama.cpp gives a prompt the idle slot with the longest match.
+    """Reads from the caches of a server's slots.
 
     Args:
         adapter: the position of the server's activated LoRA that scores replies; None for the unchanged model.
@@ -40,12 +41,39 @@ class LlamaClient:
         """
         prompt = await self._prompt({"messages": [{"role": "user", "content": message}]})
         async with self._server.budget.alone():
-            return [await self._label_logprobs(prompt + reply, labels) for reply in replies]
+            scores = []
+            for reply in replies:
+                async with self._server.slots.taken(transcript([message, reply])) as slot:
+                    await self._recall(slot, message, reply)
+                    scores.append(await self._label_logprobs(prompt + reply, labels, slot))
+            return scores
 
-    async def _label_logprobs(self, prompt: str, labels: Sequence[str]) -> ReplyScore:
+    async def keep(self, slot: Slot) -> None:
+        """Save a finished sample for its verdict. If that fails, the verdict reads the sample again."""
+        path, is_kept = self._server.folder / secrets.token_hex(8), False
+        try:
+            with contextlib.suppress(QuorumError, OSError):
+                await self.save(slot.number, path.name)
+                self._server.saved.add(path, slot.text)
+                is_kept = True
+        finally:
+            if not is_kept:
+                path.unlink(missing_ok=True)
+
+    async def _recall(self, slot: Slot, message: str, reply: str) -> None:
+        if (path := self._server.saved.take(message, reply)) is None:
+            return
+        try:
+            with contextlib.suppress(QuorumError):
+                await self.restore(slot.number, path.name)
+        finally:
+            path.unlink(missing_ok=True)
+
+    async def _label_logprobs(self, prompt: str, labels: Sequence[str], slot: Slot) -> ReplyScore:
         try:
             result = await self._next_token(
                 prompt,
+                id_slot=slot.number,
                 lora=self._lora,
                 logit_bias=[[label, LABEL_BIAS] for label in labels],
                 samplers=["top_k"],
@@ -60,20 +88,22 @@ class LlamaClient:
 
     async def prefill(self, chat: Mapping[str, Any], num_slots: int) -> None:
         """Read a chat's prompt once, and copy it to idle slots. If that fails, each sample reads it by itself."""
-        file = {"filename": secrets.token_hex(8)}
-        try:
-            with contextlib.suppress(QuorumError, TimeoutError):
-                if min(num_slots, len(await self._idle_slots())) < 2:
-                    return
-                prompt = await self._prompt(chat)
-                async with self._server.budget.reserved(len(prompt) // CHARACTERS_PER_TOKEN):
-                    first = (await self._next_token(prompt))["id_slot"]
-                    async with asyncio.timeout(COPY_S):
-                        await self._send(f"/slots/{first}?action=save", file)
-                        for slot in [slot for slot in await self._idle_slots() if slot != first][: num_slots - 1]:
-                            await self._send(f"/slots/{slot}?action=restore", file)
-        finally:
-            (self._server.folder / file["filename"]).unlink(missing_ok=True)
+        pool, path = self._server.slots, self._server.folder / secrets.token_hex(8)
+        if num_slots < 2 or not pool.has_free:
+            return
+        text = transcript(message.get("content") for message in chat["messages"])
+        async with contextlib.AsyncExitStack() as held:
+            held.enter_context(contextlib.suppress(QuorumError, TimeoutError))
+            held.callback(path.unlink, missing_ok=True)
+            prompt = await self._prompt(chat)
+            await held.enter_async_context(self._server.budget.reserved(len(prompt) // CHARACTERS_PER_TOKEN))
+            first = await held.enter_async_context(pool.taken(text))
+            await self._next_token(prompt, id_slot=first.number)
+            async with asyncio.timeout(COPY_S):
+                await self.save(first.number, path.name)
+                for _ in range(num_slots - 1):
+                    if pool.has_free:
+                        await self.restore((await held.enter_async_context(pool.taken(text))).number, path.name)
 
     async def save(self, slot: int, filename: str) -> None:
         """Write a slot's cache into the server's folder."""
@@ -81,9 +111,6 @@ class LlamaClient:
 
     async def restore(self, slot: int, filename: str) -> None:
         await self._send(f"/slots/{slot}?action=restore", {"filename": filename})
-
-    async def _idle_slots(self) -> list[int]:
-        return [slot["id"] for slot in await self._send("/slots") if not slot["is_processing"]]
 
     async def _prompt(self, chat: Mapping[str, Any]) -> str:
         return str((await self._send("/apply-template", chat))["prompt"])

@@ -19,6 +19,7 @@ from typing import Any
 
 from quorum.errors import QuorumError
 from quorum.models.llama_cpp.cache_budget import CacheBudget
+from quorum.models.llama_cpp.slot_pool import SavedCaches, SlotPool
 from quorum.models.template_date import DAY, with_date
 from quorum.runs.pool import num_workers
 
@@ -33,12 +34,12 @@ class LlamaServer:
         adapters: GGUF files of LoRA, which a request names by their positions.
 
     Attributes:
-        folder: through which the cache of a slot is copied to others.
+        folder: for copies of the slots' caches.
     """
 
     def __init__(self, model: Path, *, context: int, adapters: Sequence[Path] = ()) -> None:
         self.api_key, self.url = secrets.token_urlsafe(24), ""
-        self.budget = CacheBudget(context)
+        self.budget, self.slots, self.saved = CacheBudget(context), SlotPool(NUM_SLOTS), SavedCaches()
         self._settings: dict[str, Any] = {"model": str(model), "context": context, "key": self.api_key, "port": 0}
         self.folder = Path(tempfile.mkdtemp(prefix="quorum-slots-"))
         self._settings |= {"folder": str(self.folder), "num_cores": num_workers(), "adapters": list(map(str, adapters))}

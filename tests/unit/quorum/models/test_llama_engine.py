@@ -1,17 +1,19 @@
 """The real llama.cpp with a tiny random model. End-to-end tests download one, and score with an adapter."""
 
 import json
+from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
 import torch
 
-from quorum.errors import QuorumError
+from quorum.errors import InputError, QuorumError
 from quorum.models import Request, SamplingParams, llama_engine
-from quorum.models.llama_cpp import model_file, processor
+from quorum.models.llama_cpp import model_file, processor, slot_pool
 from quorum.models.llama_cpp.client import LlamaClient
 from quorum.models.llama_cpp.convert import write_gguf
 from quorum.models.llama_cpp.server import LlamaServer
+from quorum.models.protocols import ErrorReply
 from quorum.models.remote.event_loop import run
 from tests.tiny_models import CHAT_TEMPLATE, tiny_model, tiny_tokenizer
 
@@ -21,7 +23,8 @@ def server(tmp_path_factory):
     folder, tokenizer = tmp_path_factory.mktemp("tiny"), tiny_tokenizer()
     tokenizer.chat_template = "{{ strftime_now('%d %B %Y') }}" + CHAT_TEMPLATE
     tokenizer.save_pretrained(folder)
-    tiny_model(hidden_size=64, intermediate_size=64).to(torch.bfloat16).save_pretrained(folder)
+    model = tiny_model(hidden_size=64, intermediate_size=64, max_position_embeddings=2048)
+    model.to(torch.bfloat16).save_pretrained(folder)
     config = json.loads((folder / "config.json").read_text())
     (folder / "config.json").write_text(json.dumps(config | {"rope_theta": 10_000.0, "bos_token_id": 0}))
     write_gguf(folder, path := tmp_path_factory.mktemp("converted") / "tiny.gguf")
@@ -36,6 +39,53 @@ def test_samples(server, monkeypatch):
     params = SamplingParams(max_tokens=4, extra_body={"grammar": "root ::= [0-9]{20}"})  # random bytes are no UTF-8
     drawn = list(llama_engine.LlamaEngine(chat=False).sample([Request("2 + 3 =", (0, 1))], params))
     assert sorted((c.sample, c.finish_reason, len(c.text)) for c in drawn) == [(0, "length", 4), (1, "length", 4)]
+
+
+@pytest.fixture
+def engine(server, monkeypatch):
+    monkeypatch.setattr(llama_engine, "_server", lambda: server)
+    engine = llama_engine.LlamaEngine()
+    engine.keeps_cache = True
+    return engine
+
+
+def test_a_verdict_reads_no_sample_again_however_many_came_after_it(engine, server):
+    params = SamplingParams(max_tokens=30, extra_body={"grammar": "root ::= [0-9]{40}"})
+    questions = [f"{number} + 3 =" for number in range(6)]
+    texts = {question: [c.text for c in engine.sample([Request(question, (0, 1))], params)] for question in questions}
+    for question, replies in texts.items():
+        verdicts = run(LlamaClient(server).reply_logprobs(question, [f"{reply}=" for reply in replies], "12"))
+        assert all(0 < num_read < 5 for _, num_read in verdicts)
+    assert not list(server.folder.iterdir())
+
+
+def test_samples_without_a_verdict_do_not_fill_the_disk(tmp_path, monkeypatch):
+    monkeypatch.setattr(slot_pool, "MAX_SAVED_BYTES", 25)
+    saved = slot_pool.SavedCaches()
+    for name in "abc":
+        (tmp_path / name).write_text(10 * name)
+        saved.add(tmp_path / name, slot_pool.transcript(["Why?", "So " + 10 * name]))
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["b", "c"]
+    assert [saved.take("Why?", "So " + 10 * name) for name in "ac"] == [None, tmp_path / "c"]
+
+
+def test_requests_that_pass_through_wait_for_room_and_have_a_length_limit(engine, monkeypatch):
+    monkeypatch.setattr(llama_engine, "FORWARDED_TOKENS", 40)
+
+    def reply(number):
+        messages = [{"role": "user", "content": str(number) * 400}]
+        return list(engine.forward({"messages": messages, "grammar": "root ::= [0-9]{99}"}))
+
+    with ThreadPoolExecutor(8) as threads:
+        assert [one["usage"]["completion_tokens"] for (one,) in threads.map(reply, range(8))] == [40] * 8
+
+
+@pytest.mark.parametrize("field", [{"id_slot": 0}, {"lora": []}])
+def test_a_request_chooses_neither_slot_nor_adapter(engine, field):
+    with pytest.raises(ErrorReply, match="400"):
+        list(engine.forward({"messages": [], **field}))
+    with pytest.raises(InputError, match="Remove them"):
+        list(engine.sample([Request("2 + 3 =", (0,))], SamplingParams(extra_body=field)))
 
 
 def test_prompts_have_the_date_that_the_verifier_was_trained_with(server):
