@@ -28,7 +28,7 @@ class Weights(NamedTuple):
 
 
 RAW = Weights(0.0, 1.0, 0.0)
-# `python -m lab.studies.local_verifier` fits the weights and compares thresholds, on validation problems.
+# `python -m lab.studies.local_verifier` fits the weights on validation problems.
 DEFAULT_WEIGHTS = Weights(6.83, 0.96, -4.68)
 MIN_SCORE = 0.3
 CORRECTION_ODDS = 175.0  # a recalculated sample keeps the verdict on its original, which is still in the cache

@@ -38,6 +38,11 @@ class CandidateEvaluator(Protocol):
         ...
 
 
+def with_odds(score: float, factor: float) -> float:
+    """The probability whose odds are `factor` times those of a score."""
+    return factor * score / (factor * score + 1 - score)
+
+
 class CachedScorer:
     """Scores solutions of one problem, each distinct text once.
 
@@ -100,7 +105,7 @@ class CachedScorer:
         score = self._scores[self._text(candidate)]
         if score is None or not candidate.corrections or not (factor := correction_odds(self._evaluator)):
             return score
-        return factor * score / (factor * score + 1 - score)
+        return with_odds(score, factor)
 
     def criticize(self, candidates: Sequence[Candidate]) -> dict[int, Critique]:
         """Critiques by sample; only those that arrived if the evaluator fails."""

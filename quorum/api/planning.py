@@ -18,6 +18,9 @@ from quorum.api.sample_data import (
     sample_files,
 )
 from quorum.errors import InputError, explained_imports
+from quorum.evaluator.local import MIN_SCORE
+from quorum.loading.local import is_local
+from quorum.models.names import members
 from quorum.models.remote.api_keys import without_secrets
 from quorum.models.token_probs import FIELDS as TOKEN_PROBS
 from quorum.reranking.display.markup import inert, to_html
@@ -178,6 +181,7 @@ def plan(
         )
     except InputError as error:
         notes.append(f"No plan uses a reranker: {error.args[0]}")
+    source = _source(data, graded.problems, generator, evaluator)
     plans = make_plans(
         graded.problems,
         rates=rates,
@@ -188,6 +192,8 @@ def plan(
         reranker=validation,
         confidence=confidence,
         seed=seed,
+        min_score=MIN_SCORE if is_local(evaluator) else 0.0,
+        in_batches=is_local(evaluator) and any(map(is_local, members(source.generator or ""))),
     )
     picker = Picker(plans, goal)
     chosen = picker.pick()
@@ -203,7 +209,7 @@ def plan(
         reading=samples.reading,
         held_out=picker.held_out(seed=seed),
         source=replace(
-            _source(data, graded.problems, generator, evaluator),
+            source,
             policy=samples.policy,
             last_number=options.get("last_number", True),
         ),

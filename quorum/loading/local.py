@@ -12,7 +12,7 @@ from quorum.reranking.stopping import StopRule, parse_rule
 LOCAL = "local"
 LOCAL_N = 8
 LOCAL_TIMEOUT_S = 3600.0  # of a request; two cores write about ten tokens a second
-CPU_RACE = "race:2:2"  # on a CPU, each further sample takes as much time again
+CPU_RACE = "race:2:2"  # `python -m lab.studies.recalculation.races` compares others
 LOCAL_SAMPLING = {"top_k": 0, "min_p": 0.0}  # llama.cpp has limits of its own, which the model's makers do not use
 MAX_REASONING_TOKENS = 8192
 

@@ -167,7 +167,6 @@ class OnlineVote:
     Args:
         scorer: None if the rule needs no scores.
         in_order: see `StopRule.counts_in_order`.
-        min_score: in a race, a sample with a lower score does not count towards the lead.
 
     Attributes:
         samples: the indices of those that have been counted.
@@ -182,9 +181,8 @@ class OnlineVote:
         policy: Policy,
         *,
         in_order: bool,
-        min_score: float = 0.0,
     ) -> None:
-        self.in_order, self._min_score = in_order, 0.0 if monitor.race is None else min_score
+        self.in_order = in_order
         self.monitor, self._scorer, self._question, self._policy = monitor, scorer, question, policy
         self._counted: list[Candidate] = []
         self.samples: set[int] = set()
@@ -199,10 +197,9 @@ class OnlineVote:
         labels = answer_labels(self._question, self._counted, self._policy)
         for candidate, label in zip(candidates, labels[-len(candidates) :], strict=True):
             sample = candidate.sample
-            has_failed = (
-                (score := scores.get(sample)) is not None and score < self._min_score and not candidate.is_literal
-            )
-            self.monitor.add(sample, None if has_failed else label, score, pending=sample not in scores)
+            # The score of a reply without an answer does not tell that it has failed.
+            is_unchecked = candidate.is_literal and self.monitor.race is not None
+            self.monitor.add(sample, label, scores.get(sample), pending=sample not in scores or is_unchecked)
             self.samples.add(sample)
         if (race := self.monitor.race) is not None:
             answer = None if race.leader is None else self._counted[labels.index(race.leader)].answer

@@ -242,16 +242,10 @@ class ProblemSolver:
             order=order,
             k=options.k,
             top_n=options.top_n,
-        )
-        needed = scorer if selector.needs.scores and not selector.scores_last else None
-        return OnlineVote(
-            monitor,
-            needed,
-            question,
-            options.policy,
-            in_order=rule.counts_in_order,
             min_score=min_score(self._evaluator),
         )
+        needed = scorer if selector.needs.scores and not selector.scores_last else None
+        return OnlineVote(monitor, needed, question, options.policy, in_order=rule.counts_in_order)
 
     @property
     def _can_cancel(self) -> bool:

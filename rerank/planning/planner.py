@@ -53,6 +53,8 @@ def make_plans(
     reranker: "CrossValidation | None" = None,
     confidence: float = 0.95,
     seed: int = 0,
+    min_score: float = 0.0,
+    in_batches: bool = False,
 ) -> list[Plan]:
     """All plans that can be evaluated with the samples.
 
@@ -63,6 +65,7 @@ def make_plans(
             longer than the full vote.
         reranker: cross-validated on these problems, and at these sizes.
         confidence: of `Plan.lower`.
+        min_score, in_batches: of races with the evaluator that gave the scores; see `Games.race`.
 
     Raises:
         InputError: there is no problem, or some problem has too few samples for `sizes`.
@@ -87,7 +90,8 @@ def make_plans(
     for budget in _budgets(grid):
         plans += planner.scoring_rules(weighted[budget]) if budget in weighted else ()
         plans += planner.in_order(budget, [rule for rule in rules if rule.counts_in_order])
-        plans += planner.races(budget, races, LEADS if ALL_RACES in stops and budget >= MIN_BUDGET_TO_RACE else ())
+        leads = LEADS if ALL_RACES in stops and budget >= MIN_BUDGET_TO_RACE else ()
+        plans += planner.races(budget, races, leads, min_score=min_score, in_batches=in_batches)
     return with_bounds(list({plan.name: plan for plan in plans}.values()), confidence=confidence, seed=seed)
 
 
@@ -176,20 +180,23 @@ class _Planner:
                     strategy=strategy, n=budget, stop=str(found.rule), values=values_P, estimator="replay", **costs
                 )
 
-    def races(self, budget: int, rules: Sequence[RaceRule], leads: Sequence[float]) -> Iterator[Plan]:
+    def races(
+        self, budget: int, rules: Sequence[RaceRule], leads: Sequence[float], *, min_score: float, in_batches: bool
+    ) -> Iterator[Plan]:
         """Races with these rules, and with these leads, for each way to weigh the votes."""
         if self._counts.lengths is None or not (rules or leads):
             return
         games = self._games(budget=budget, num_orders=self._num_orders)
         for strategy, uses_reranker, weights in self._weights():
-            run = cache(partial(games.race, weights=weights))
+            is_scored = planned_selector(strategy).needs.scores and not uses_reranker
+            least, must_wait = (min_score, in_batches) if is_scored else (0.0, False)
+            run = cache(partial(games.race, weights=weights, min_score=least, in_batches=must_wait))
             found, slots = list(rules), DEFAULT_SLOTS // 2
             for lead in leads:
                 slots = self._fewest_slots(partial(run, lead), slots, budget)
                 found.append(RaceRule(lead, slots))
             for rule in found:
                 right_PO, spent = run(rule.lead, rule.slots)
-                is_scored = planned_selector(strategy).needs.scores and not uses_reranker
                 yield Plan(
                     strategy=strategy,
                     n=budget,

@@ -116,7 +116,7 @@ class RaceMonitor(StoppingMonitor):
         return self._slots
 
     def add(self, sample: int, label: int | None, score: float | None, *, pending: bool = False) -> None:
-        self.race.add(label, self._strategy.vote(score))
+        self.race.add(label, self._strategy.vote(score), None if pending else score)
 
     @property
     def reason(self) -> Reason | None:

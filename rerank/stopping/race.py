@@ -9,6 +9,7 @@ There is no guarantee. Short solutions finish first, so they count for more than
 The solver and the replay both use `Race`. They differ only in where the finished samples come from.
 """
 
+from collections import Counter
 from typing import Literal
 
 DEFAULT_LEAD = 3.0
@@ -22,6 +23,8 @@ class Race:
     Args:
         lead: that ends the race at its start, in votes.
         budget: maximum number of samples.
+        min_score: of an evaluator whose scores are probabilities. A sample below it adds nothing to the lead. Among
+            several samples, a lead then takes two that agree, however low the others score.
 
     Attributes:
         num_finished: samples counted so far.
@@ -29,20 +32,21 @@ class Race:
         leader: the cluster with the largest total; None before any vote.
     """
 
-    __slots__ = ("_budget", "_first", "_lead", "_num_votes", "_second", "_sum", "leader", "num_finished", "totals")
-
-    def __init__(self, lead: float, *, budget: int) -> None:
-        self._lead, self._budget = lead, budget
+    def __init__(self, lead: float, *, budget: int, min_score: float = 0.0) -> None:
+        self._lead, self._budget, self._min_score = lead, budget, min_score
+        self._sizes = Counter[int | None]()  # counted only with a `min_score`
         self.num_finished = self._num_votes = 0
         self._first = self._second = self._sum = 0.0
         self.totals: dict[int, float] = {}
         self.leader: int | None = None
 
-    def add(self, label: int | None, weight: float = 1.0) -> None:
+    def add(self, label: int | None, weight: float = 1.0, score: float | None = None) -> None:
         """Count a finished sample, which votes for a cluster with a weight of at least 0, or has no answer."""
         self.num_finished += 1
-        if label is None:
+        if label is None or (score is not None and score < self._min_score):
             return
+        if self._min_score:
+            self._sizes[label] += 1
         self._num_votes += 1
         self._sum += weight
         total = self.totals[label] = self.totals.get(label, 0.0) + weight
@@ -56,6 +60,8 @@ class Race:
     @property
     def lead(self) -> float:
         """How far the first answer is ahead of the second, in votes of average weight."""
+        if self.num_finished > 1 and self._sizes.get(self.leader) == 1:
+            return 0.0
         return (self._first - self._second) * self._num_votes / self._sum if self._sum else 0.0
 
     @property

@@ -79,8 +79,8 @@ class StopRule:
         """For rules that only need the votes of the two largest clusters."""
         return np.zeros(len(first_Q), dtype=np.bool_)
 
-    def start(self, *, strategy: str, budget: int, **options: Any) -> StoppingMonitor:
-        """Apply the rule to the samples of one problem; see `StoppingMonitor` and `check`."""
+    def start(self, *, strategy: str, budget: int, min_score: float = 0.0, **options: Any) -> StoppingMonitor:
+        """Apply the rule to the samples of one problem; see `StoppingMonitor`, `check` and `Race`."""
         self.check(strategy)
         criterion = self.criterion(budget=budget, num_orders=1, num_clusters=budget)
         options = {"ends_when_decided": self.is_guaranteed, **options}
@@ -165,9 +165,10 @@ class RaceRule(StopRule):
             f"Write race, race:{DEFAULT_LEAD:g} or race:{DEFAULT_LEAD:g}:{DEFAULT_SLOTS}."
         )
 
-    def start(self, *, strategy: str, budget: int, **options: Any) -> StoppingMonitor:
+    def start(self, *, strategy: str, budget: int, min_score: float = 0.0, **options: Any) -> StoppingMonitor:
         self.check(strategy)
-        return RaceMonitor(Race(self.lead, budget=budget), self.slots, strategy=strategy, budget=budget)
+        race = Race(self.lead, budget=budget, min_score=min_score)
+        return RaceMonitor(race, self.slots, strategy=strategy, budget=budget)
 
     @property
     def claim(self) -> str:

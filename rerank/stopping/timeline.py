@@ -68,33 +68,49 @@ class Games:
         waits_N: FloatArray = np.maximum.accumulate(self._lengths_QN, axis=1).mean(axis=0)
         return waits_N
 
-    def race(self, lead: float, slots: int, weights: Sequence[FloatArray] | None = None) -> tuple[FloatArray, Spending]:
+    def race(
+        self,
+        lead: float,
+        slots: int,
+        weights: Sequence[FloatArray] | None = None,
+        *,
+        min_score: float = 0.0,
+        in_batches: bool = False,
+        budget: int | None = None,
+    ) -> tuple[FloatArray, Spending]:
         """Run a race in each game. Returns the chance that its answer is right, with ties split evenly, and its cost.
 
         Args:
             weights: for each problem, the weight of each candidate's vote; None for plain votes.
+            min_score: see `Race`.
+            in_batches: all running samples end before any of them counts.
+            budget: of the race, if it is above a game's. The race is then cut short when the game has no more samples.
         """
-        arrival_QN = (self._schedule(slots) + self._lengths_QN).argsort(axis=1, kind="stable")
+        starts_QN = self._batches(slots) if in_batches else self._schedule(slots)
+        arrival_QN = (starts_QN + self._lengths_QN).argsort(axis=1, kind="stable")
         weights_QN = np.ones(arrival_QN.shape) if weights is None else self._ordered(weights)
-        labels_QN, weights_QN = (np.take_along_axis(x, arrival_QN, axis=1) for x in (self._labels_QN, weights_QN))
+        arriving = (np.take_along_axis(x, arrival_QN, axis=1) for x in (self._labels_QN, weights_QN, self.positions_QN))
         right, used = [], []
-        for game, (labels_N, weights_N) in enumerate(zip(labels_QN, weights_QN, strict=True)):
-            race = Race(lead, budget=self.budget)
-            for label, weight in zip(labels_N.tolist(), weights_N.tolist(), strict=True):
-                race.add(None if label < 0 else label, weight)
-                if race.reason is not None:
+        for game, columns in enumerate(zip(*arriving, strict=True)):
+            problem = self.problems[game // self.num_orders]
+            race, totals = Race(lead, budget=budget or self.budget, min_score=min_score), dict[int, float]()
+            for label, weight, position in zip(*(column.tolist() for column in columns), strict=True):
+                race.add(None if label < 0 else label, weight, problem.candidates[position].score)
+                if label >= 0:  # a sample that has failed still votes for the answer
+                    totals[label] = totals.get(label, 0.0) + weight
+                if race.reason is not None and not (in_batches and race.num_finished % slots):
                     break
             used.append(race.num_finished)
-            right.append(_chance_right(race, self.problems[game // self.num_orders]))
+            right.append(_chance_right(totals, problem))
         counts_QN = arrival_QN.argsort(axis=1) < np.array(used)[:, None]
-        return np.array(right).reshape(-1, self.num_orders), self._spending(counts_QN, slots)
+        return np.array(right).reshape(-1, self.num_orders), self._spending(counts_QN, starts_QN)
 
     def in_order(self, used_Q: IntArray | FloatArray, slots: int) -> Spending:
         """The cost of a rule that counts the first samples of each game, whenever they finish."""
-        return self._spending(np.arange(self.budget) < used_Q[:, None], slots)
+        return self._spending(np.arange(self.budget) < used_Q[:, None], self._schedule(slots))
 
-    def _spending(self, counts_QN: BoolArray, slots: int) -> Spending:
-        starts_QN, lengths_QN = self._schedule(slots), self._lengths_QN
+    def _spending(self, counts_QN: BoolArray, starts_QN: FloatArray) -> Spending:
+        lengths_QN = self._lengths_QN
         wait_Q1 = np.where(counts_QN, starts_QN + lengths_QN, 0.0).max(axis=1, keepdims=True)
         is_scored_QN = counts_QN & (self._labels_QN >= 0)
         parts_QN = (
@@ -118,6 +134,13 @@ class Games:
             self._starts[slots] = starts_QN
         return self._starts[slots]
 
+    def _batches(self, slots: int) -> FloatArray:
+        """When each sample starts if it waits for the whole batch before it; (Q, N)."""
+        starts_QN = np.zeros(self._lengths_QN.shape)
+        for first in range(slots, self.budget, slots):
+            starts_QN[:, first:] += self._lengths_QN[:, first - slots : first].max(axis=1, keepdims=True)
+        return starts_QN
+
     def _ordered(self, values: Sequence[FloatArray]) -> FloatArray:
         """A value for each candidate of each problem, as (Q, N)."""
         firsts_Q = np.repeat(np.cumsum([0, *map(len, values[:-1])]), self.num_orders)
@@ -125,7 +148,7 @@ class Games:
         return ordered_QN
 
 
-def _chance_right(race: Race, problem: GradedProblem) -> float:
-    most = max(race.totals.values(), default=0.0)
-    leaders = [label for label, total in race.totals.items() if total >= most - ROUNDING]
+def _chance_right(totals: dict[int, float], problem: GradedProblem) -> float:
+    most = max(totals.values(), default=0.0)
+    leaders = [label for label, total in totals.items() if total >= most - ROUNDING]
     return sum(map(problem.is_correct, leaders)) / len(leaders) if leaders else 0.0

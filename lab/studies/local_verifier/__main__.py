@@ -1,13 +1,10 @@
-"""Fit the weights of `--evaluator local`, replay its race, and measure its gain. Needs no model, and takes seconds.
+"""Fit the weights of `--evaluator local`, and measure its gain. Needs no model, and takes seconds.
 
 python -m lab.studies.local_verifier
 """
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from itertools import permutations
-
-import numpy as np
 
 from lab.studies.local_verifier.record import recorded_rows, recorded_sets, right_and_wrong, trained_rows
 from lab.studies.local_verifier.scores import auroc, fit, fit_correction_odds, logit_of, scored
@@ -15,15 +12,11 @@ from lab.studies.local_verifier.shipped import SHIPPED
 from lab.studies.local_verifier.training_set import NUM_OWN_ROWS, validation_rows
 from lab.studies.results import estimates
 from quorum.evaluator.local import CORRECTION_ODDS, DEFAULT_WEIGHTS, MIN_SCORE
-from quorum.loading.local import LOCAL_N
 from quorum.reranking.display.tables import Table
-from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.report.gains import accuracy, gain
-from quorum.reranking.stopping.race import Race
 from quorum.reranking.strategies import VOTE
 from quorum.samples import Row
 
-NUM_AT_ONCE = 2
 PARTS = {
     "verdict alone": DEFAULT_WEIGHTS._replace(false_calculation=0.0),
     "both": DEFAULT_WEIGHTS,
@@ -32,7 +25,6 @@ RANKED_BY: dict[str, Callable[[Row], float]] = {
     "verdict": logit_of,
     "shorter": lambda row: -len(row.generation),
 }
-LEADS, MIN_SCORES = (1, 2, 3), (0.0, 0.1, 0.3, 0.5, 0.7)
 
 
 def gains(sets: Mapping[str, Sequence[Row]]) -> Iterator[dict[str, str]]:
@@ -53,32 +45,6 @@ def rankings(sets: Mapping[str, Sequence[Row]]) -> Iterator[dict[str, str]]:
         yield row | {title: accuracy(auroc(rows, key)) if mixed else "" for title, key in RANKED_BY.items()}
 
 
-def race(problem: GradedProblem, order: Sequence[int], *, lead: float, min_score: float) -> tuple[bool, int]:
-    """Whether the answer is right, and the tokens that it took. The race also ends when the recorded samples do."""
-    standings, totals, num_tokens = Race(lead, budget=LOCAL_N), dict[int, float](), 0
-    for index in order:
-        candidate, label = problem.candidates[index], problem.labels[index]
-        score = candidate.score or 0.0
-        num_tokens += candidate.num_tokens or 0
-        standings.add(label if score >= min_score else None, score)
-        if label is not None:
-            totals[label] = totals.get(label, 0.0) + score
-        if standings.reason and standings.num_finished % NUM_AT_ONCE == 0:
-            break
-    return problem.is_correct(max(totals, key=totals.__getitem__, default=None)), num_tokens
-
-
-def races(problems: Sequence[GradedProblem]) -> Iterator[dict[str, str]]:
-    """Each rule, on every order of the samples. On a CPU, the time grows with the tokens."""
-    orders = [(problem, order) for problem in problems for order in permutations(range(len(problem.candidates)))]
-    for lead in LEADS:
-        row = {"lead": str(lead)}
-        for min_score in MIN_SCORES:
-            right, tokens = np.mean([race(*pair, lead=lead, min_score=min_score) for pair in orders], axis=0)
-            row[f"scores from {min_score}"] = f"{right:.1%}, {tokens:.0f} tokens"
-        yield row
-
-
 def main() -> None:
     tests = {name: rows for name, rows in recorded_sets().items() if name.endswith("test")}
     sets = {name: trained for name, rows in tests.items() if (trained := trained_rows(rows, SHIPPED))}
@@ -88,7 +54,6 @@ def main() -> None:
     odds = fit_correction_odds(trained_rows(validation_rows(), SHIPPED), fit(validation))
     print(f"corrections raise the odds {odds:.0f} times; in use: {CORRECTION_ODDS:.0f}")
     print("", Table.of(gains(sets)), "AUROC within problems, %:", Table.of(rankings(sets)), sep="\n\n")
-    print("\nThe race on the model's own validation samples:", Table.of(races(own)), sep="\n\n")
     failed = Counter(
         right for p in own for c, right in zip(p.candidates, p.is_right, strict=True) if (c.score or 0.0) < MIN_SCORE
     )

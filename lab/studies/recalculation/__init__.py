@@ -1,1 +1,1 @@
-"""What recalculation gains: `problems` fixes new sets, `record` runs the model, `races` replays it."""
+"""What recalculation gains. `problems` fixes new sets, and `record` and `with_python` run the model on them."""

@@ -43,6 +43,8 @@ SETS: dict[str, Callable[[], Iterator[ProblemRow]]] = {
     "gsm-hard": _gsm_hard,
     "gsm8k": _unused_gsm8k,
 }
+MATH = "math"  # as `lab.studies.local_verifier` has recorded it
+TEST_SETS = (*(name for name in SETS if name != DEVELOPMENT), MATH)
 
 
 def problems(name: str) -> list[ProblemRow]:

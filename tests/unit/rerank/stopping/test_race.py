@@ -2,6 +2,7 @@
 
 import threading
 from dataclasses import dataclass, replace
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -10,6 +11,7 @@ from lab.studies.recorded_server import RecordedServer
 from quorum.errors import InputError, QuorumError
 from quorum.models import Completion, SamplingParams
 from quorum.models.openai_engine import OpenAIEngine
+from quorum.models.scripted import ScriptedEngine
 from quorum.models.slots import SampleQueue
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.stopping.race import Race
@@ -169,6 +171,39 @@ def test_the_replay_predicts_a_live_run_exactly(stop, is_weighted):
         usage = solution.usage
         live = (usage.completion_tokens, engine.now, usage.num_samples + usage.num_cancelled)
         assert live == (spent.tokens.item(), spent.wait.item(), spent.started.item())
+
+
+@pytest.mark.parametrize("stop", ["race:2:1", "race:2:2", "race:3:4"])
+def test_the_replay_knows_the_min_score_of_an_evaluator_that_waits_for_samples(stop):
+    stream, rule = np.random.default_rng(0), parse_rule(stop)
+    for number in range(20):
+        labels, scores = stream.choice(4, 8, p=[0.5, 0.25, 0.1, 0.15]).tolist(), stream.random(8)
+        candidates = tuple(Candidate(i, str(label), score=scores[i]) for i, label in enumerate(labels))
+        problem = GradedProblem(replace(PROBLEM, id=str(number)), candidates, tuple(labels), 0)
+        games = Games([problem], [np.arange(1.0, 9.0)], budget=8, num_orders=1, seed=0)
+        texts = iter([f"{i}\n#### {labels[i]}" for i in games.positions_QN[0]])
+        evaluator = SimpleNamespace(name="limited", num_tokens=0, waits_for_samples=True, min_score=0.3)
+        evaluator.score = lambda _, solutions, scores=scores: [float(scores[int(text[0])]) for text in solutions]
+        solution = solver(ScriptedEngine(lambda *_, texts=texts: next(texts)), stop, 8, evaluator).solve(PROBLEM)
+        right, spent = games.race(rule.lead, rule.slots, [scores], min_score=0.3, in_batches=True)
+        assert (solution.answer == "0", solution.usage.num_samples) == (right.item(), spent.started.item())
+
+
+@pytest.mark.parametrize(
+    ("samples", "is_over"),
+    [
+        ([(0, 0.99)], False),
+        ([(0, 0.21), (0, 0.21)], False),
+        ([(0, 0.1), (1, 0.1), (2, 0.1), (3, 0.7)], False),
+        ([(0, 0.3), (1, 0.3), (2, 0.3), (3, 0.9)], False),
+        ([(0, 0.5), (0, 0.5)], True),
+    ],
+)
+def test_a_lead_takes_two_samples_that_agree_and_reach_the_min_score(samples, is_over):
+    race = Race(2, budget=8, min_score=0.3)
+    for label, score in samples:
+        race.add(label, score, score)
+    assert (race.reason is not None) == is_over
 
 
 def recorded(samples):

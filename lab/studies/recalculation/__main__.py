@@ -1,0 +1,58 @@
+"""What the default of `local` gains on the test sets, by replay. Needs no model.
+
+    python -m lab.studies.recalculation
+
+A race ends after the four recorded samples, where the server would draw up to eight. MATH has verdicts only where they
+can change a grade, so its samples are not counted.
+"""
+
+from itertools import groupby
+
+import numpy as np
+
+from lab.studies.local_verifier.record import recorded_rows, trained_rows
+from lab.studies.local_verifier.shipped import SHIPPED
+from lab.studies.recalculation.problems import MATH, NUM_PROBLEMS, TEST_SETS
+from lab.studies.recalculation.races import CPU_SLOTS, as_served, replayed
+from lab.studies.recalculation.reader import graded
+from lab.studies.recalculation.record import NUM_SAMPLES, recorded
+from lab.studies.recalculation.with_python import file_name
+from lab.studies.results import estimates
+from quorum.reranking.display.numbers import percent
+from quorum.reranking.display.tables import Table
+from quorum.reranking.report.gains import gain
+from quorum.reranking.strategies import VOTE
+from quorum.samples import Row
+
+
+def complete_rows(name: str) -> list[Row]:
+    if name == MATH:
+        return trained_rows(recorded_rows("math-test"), SHIPPED)
+    by_problem = (list(rows) for _, rows in groupby(recorded(name), key=lambda row: row.id))
+    return [row for rows in by_problem if len(rows) == NUM_SAMPLES for row in rows]
+
+
+def measured(name: str, rows: list[Row]) -> dict[str, str]:
+    written = as_served(rows, recalculate=False)
+    plain, verified_P = estimates(written), replayed(written, CPU_SLOTS)[0]
+    default_P, samples_P, _ = replayed(as_served(rows), CPU_SLOTS)
+    with_python = (
+        [is_right for _, is_right, _ in graded(recorded(file_name(name)))] if recorded(file_name(name)) else []
+    )
+    stays_right = [is_right for _, was_right, is_right in graded(rows) if was_right]
+    return {
+        "set": name,
+        "problems": f"{len(written)} of {NUM_PROBLEMS}",
+        "one sample": percent(plain["mean"].mean),
+        "vote": percent(plain[VOTE].mean),
+        "verifier": percent(verified_P.mean()),
+        "default": percent(default_P.mean()),
+        "over the vote": gain(default_P, plain[VOTE].values),
+        "samples": "" if name == MATH else f"{samples_P.mean():.1f}",
+        "one with Python": percent(float(np.mean(with_python))) if len(with_python) == NUM_PROBLEMS else "",
+        "spoilt": f"{stays_right.count(False)} of {len(stays_right)}",
+    }
+
+
+if __name__ == "__main__":
+    print(Table.of(measured(name, rows) for name in TEST_SETS if (rows := complete_rows(name))))

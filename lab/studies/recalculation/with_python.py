@@ -1,0 +1,42 @@
+"""Record one sample of `local` with `--run-code` for each problem of some sets. The run resumes.
+
+python -m lab.studies.recalculation.with_python everyday math
+"""
+
+import argparse
+from multiprocessing.pool import ThreadPool
+
+import quorum
+from lab.studies.local_verifier.problems import problems as recorded_problems
+from lab.studies.recalculation.problems import MATH, TEST_SETS, problems
+from lab.studies.recalculation.record import append, recorded
+from quorum.loading.local import LOCAL
+from quorum.models.llama_cpp.server import NUM_SLOTS
+from quorum.problems import ProblemRow
+
+
+def file_name(name: str) -> str:
+    return f"{name}-python"
+
+
+def _missing(name: str) -> list[tuple[str, ProblemRow]]:
+    done = {row.id for row in recorded(file_name(name))}
+    rows = recorded_problems(MATH, "test") if name == MATH else problems(name)
+    return [(name, row) for row in rows if row.id not in done]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("sets", nargs="+", choices=TEST_SETS)
+    tasks = [task for name in parser.parse_args().sets for task in _missing(name)]
+    solver = quorum.Solver(LOCAL, "none", n=1, run_code=True, recalculate=False)
+
+    with ThreadPool(NUM_SLOTS) as pool:
+        for (name, row), result in pool.imap_unordered(lambda task: (task, solver.solve(task[1].problem)), tasks):
+            (sample,) = result.candidates
+            fields = {"sample": 0, "generation": sample.generation, "num_generated_tokens": sample.num_tokens}
+            append(file_name(name), row, fields | {"finish_reason": "length" if sample.is_cut_off else "stop"})
+
+
+if __name__ == "__main__":
+    main()
