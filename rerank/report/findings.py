@@ -33,10 +33,12 @@ def findings(report: Report, *, has_tiles: bool = False) -> list[str]:
     """
     by_name = {(m.name, m.n): m for m in report.metrics}
     one, vote, oracle = by_name["pass", 1], by_name["maj1", report.n], by_name["pass", report.n]
+    recalculated = [report.recalculated.sentence(_files(report))] if report.recalculated else []
     if report.n == 1:
         return [
             f"One sample is right on {_accuracy(one)}.",
             *_reranker(report),
+            *recalculated,
             *about_scores(report),
             *_exclusions(report),
         ]
@@ -47,6 +49,7 @@ def findings(report: Report, *, has_tiles: bool = False) -> list[str]:
         *_first_sample(report, by_name["first", 1], vote),
         *_reranking(report, vote, has_tiles=has_tiles),
         *_reranker(report, has_tiles=has_tiles),
+        *recalculated,
         *_upper_bound(report, vote, oracle, has_tiles=has_tiles),
         *filter(None, [report.savings_note]),
         *([scoring_sentence(report.scoring)] if report.scoring else []),

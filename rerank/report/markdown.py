@@ -33,7 +33,12 @@ def report_blocks(report: Report) -> list[markup.Block]:
 
 
 def table(report: Report) -> Table:
-    return Table.of(metric_cells(report, metric) for metric in listed(report.metrics))
+    return Table.of(cells for _, cells in metric_rows(report))
+
+
+def metric_rows(report: Report) -> list[tuple[Metric, dict[str, str]]]:
+    rows = [(metric, metric_cells(report, metric)) for metric in listed(report.metrics)]
+    return [*rows, (report.recalculated.accuracy, report.recalculated.cells())] if report.recalculated else rows
 
 
 def metric_cells(report: Report, metric: Metric) -> dict[str, str]:

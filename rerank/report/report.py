@@ -35,6 +35,7 @@ from quorum.reranking.report.caveats import caveats
 from quorum.reranking.report.difficulty import DifficultyBucket, correct_share, difficulty, rescue_ratio
 from quorum.reranking.report.joint_vote import JointVote, joint_vote
 from quorum.reranking.report.models import ModelAccuracy, auroc_of_models, model_accuracies
+from quorum.reranking.report.recalculated import RecalculatedVote, recalculated_vote
 from quorum.reranking.report.reranker import MeasuredReranker
 from quorum.reranking.report.risk import RiskCurve, risk_curves
 from quorum.reranking.report.rounds import RoundGain
@@ -82,6 +83,7 @@ class Report:
         reading: which columns were read, and how many records were used.
         num_choices: how many options the problems have, if they are multiple choice.
         rounds: each later round of `--method` against the plain vote. All other numbers leave these rounds out.
+        recalculated: see `recalculated_vote`. All other numbers use what the model wrote.
     """
 
     num_problems: int
@@ -116,6 +118,7 @@ class Report:
     num_choices: int | None = None
     scoring: tuple[ScoringCost, ...] = ()
     rounds: tuple[RoundGain, ...] = ()
+    recalculated: RecalculatedVote | None = None
 
     def as_dict(self) -> dict[str, Any]:
         """The report as plain JSON values, `reading` first."""
@@ -145,7 +148,7 @@ def build_report(
 
     Args:
         estimates: the result of `estimate_all` with the same ks, top_ns and seed.
-        policy, extraction: how the samples were graded and their answers extracted; only recorded.
+        policy, extraction: how the samples were graded and their answers extracted.
         source: recorded as it is.
         warnings: from reading the files; warnings about the samples are added.
         reranker: the result of `measure_reranker`.
@@ -194,6 +197,7 @@ def build_report(
         savings_note=_no_savings(n) if saved is None else saved.sentence,
         num_choices=_num_choices(problems),
         scoring=scoring_costs(problems, n, seed=seed) if graded.has_scores and n > 1 else (),
+        recalculated=recalculated_vote(problems, n, policy, seed=seed),
     )
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.reranking.display.markup import block_html, inline_html
-from quorum.reranking.display.names import RERANKER, is_oracle, listed, stem
+from quorum.reranking.display.names import RERANKER, is_oracle, stem
 from quorum.reranking.display.numbers import counted, interval, percent, points
 from quorum.reranking.display.tables import Html, Table
 from quorum.reranking.estimators.estimates import Metric
@@ -15,7 +15,7 @@ from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.report import figures
 from quorum.reranking.report.figures import Figure
 from quorum.reranking.report.findings import RERANKING, comparison_with, conclusion, findings, headline
-from quorum.reranking.report.markdown import metric_cells, table_note
+from quorum.reranking.report.markdown import metric_rows, table_note
 from quorum.reranking.report.page.document import PageSection, notes, render_document, tile
 from quorum.reranking.report.page.problems import listed_problems, page_data
 from quorum.reranking.report.report import Report
@@ -113,10 +113,12 @@ def _gain(report: Report, metric: Metric, base: str) -> str:
 
 
 def _table(report: Report) -> str:
-    low, high = min(m.low for m in report.metrics), max(m.high for m in report.metrics)
+    shown = metric_rows(report)
+    metrics = [*report.metrics, *(metric for metric, _ in shown)]
+    low, high = min(m.low for m in metrics), max(m.high for m in metrics)
     rows = []
-    for metric in listed(report.metrics):
-        name, accuracy, ends, against, method = metric_cells(report, metric).values()
+    for metric, cells in shown:
+        name, accuracy, ends, against, method = cells.values()
         compared = comparison_with(report, metric, "maj1")
         kind = f"verdict {compared.verdict}" if compared else "oracle" * is_oracle(metric.name, metric.n)
         label = Html(f"{escape(name)}<small>{escape(method)}</small>")

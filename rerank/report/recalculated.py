@@ -1,0 +1,112 @@
+"""What `--recalculate` would add to the vote. Reading calculations is slow, so only a part of a large file is read."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from random import Random
+
+from quorum.answers.policy import Policy
+from quorum.reranking.display.numbers import counted, interval, p_value, percent, points
+from quorum.reranking.estimators.estimates import Estimate, Metric, estimate, summarise
+from quorum.reranking.estimators.intervals import compare
+from quorum.reranking.graded import recalculated_problem
+from quorum.reranking.grading.excerpts import MAX_WHOLE, Excerpt
+from quorum.reranking.grading.grade import GradedProblem
+from quorum.reranking.strategies import VOTE
+from quorum.types import Candidate
+
+MIN_CHARS, SHARE = 200_000, 0.08  # it reads so many characters, or this share of the excerpts if that is more
+FEW_SAMPLES = 4  # of each problem, if not all can be read: more problems tell more than more samples
+MIN_PROBLEMS = 20  # fewer say little about the others
+SIGNIFICANCE = 0.05
+
+
+@dataclass(frozen=True, slots=True)
+class RecalculatedVote:
+    """The majority vote of recalculated samples.
+
+    Attributes:
+        difference, low, high, p_value: against the plain vote of the same samples, paired and not adjusted.
+        num_problems, num_corrected: the problems that were measured, and their samples that got another answer.
+    """
+
+    accuracy: Metric
+    difference: float
+    low: float
+    high: float
+    p_value: float
+    num_problems: int
+    num_corrected: int
+
+    def cells(self) -> dict[str, str]:
+        p = p_value(self.p_value) if self.p_value < SIGNIFICANCE else "not significant"
+        return {
+            "metric": f"Recalculated@{self.accuracy.n}",
+            "accuracy": f"{percent(self.accuracy.value)}%",
+            "95% CI": interval(self.accuracy.low, self.accuracy.high),
+            "vs. majority vote": f"{points(self.difference)} ({p})",
+            "method": f"vote after correcting slips, on {self._scope}",
+        }
+
+    def sentence(self, files: str) -> str:
+        figures = (
+            f"{points(self.difference)} points on {self._scope} "
+            f"(95% CI {points(self.low)} to {points(self.high)}, unadjusted {p_value(self.p_value)})"
+        )
+        if self.difference <= 0 or self.p_value >= SIGNIFICANCE:
+            return f"Correcting slips in arithmetic brings no significant gain: {figures}."
+        command = f"quorum rerank {files} --recalculate -o answers.jsonl"
+        return f"**Correcting slips in arithmetic improves the vote**: {figures}. It needs no model: `{command}`"
+
+    @property
+    def _scope(self) -> str:
+        return f"{counted(self.num_problems, 'problem')} with {counted(self.accuracy.n, 'sample')} each"
+
+
+def recalculated_vote(
+    problems: Sequence[GradedProblem], n: int, policy: Policy, *, seed: int
+) -> RecalculatedVote | None:
+    """The vote of at most n samples. None if no sample gets another answer, or too few problems can be read in time."""
+    written, n = _affordable(problems, n, seed)
+    if len(written) < min(MIN_PROBLEMS, len(problems)):
+        return None
+    corrected = [recalculated_problem(problem, policy) for problem in written]
+    if not (num_corrected := sum(bool(c.corrections) for problem in corrected for c in problem.candidates)):
+        return None
+    before, after = _vote(written, n, seed), _vote(corrected, n, seed)
+    (accuracy,) = summarise([replace(after, name="recalculated")], seed=seed)
+    gain = compare(after.values, before.values, seed=seed)
+    return RecalculatedVote(accuracy, gain.difference, gain.low, gain.high, gain.p_value, len(written), num_corrected)
+
+
+def _vote(problems: Sequence[GradedProblem], n: int, seed: int) -> Estimate:
+    return next(e for e in estimate(problems, sample_sizes=[n], ks=(), top_ns=(), seed=seed) if e.name == VOTE)
+
+
+def _affordable(problems: Sequence[GradedProblem], n: int, seed: int) -> tuple[list[GradedProblem], int]:
+    """Random problems with their texts, and the size of their vote. Grading a new answer takes a reference."""
+    usable = [p for p in problems if p.excerpts and p.is_read and p.problem.expected_answer is not None]
+    total = sum(len(_text(problem, c)) for problem in usable for c in problem.candidates)
+    if total <= MIN_CHARS:
+        return list(map(_with_texts, usable)), n
+    n, budget = min(n, FEW_SAMPLES), max(MIN_CHARS, SHARE * total)
+    usable.sort(key=lambda problem: Random(f"{seed} {problem.problem.id}").random())
+    chosen = []
+    for problem in usable:
+        places = Random(f"{seed} {problem.problem.id} samples").sample(range(len(problem.candidates)), n)
+        few = _with_texts(problem.with_only(sorted(places)))
+        if (budget := budget - sum(len(c.generation) for c in few.candidates)) < 0:
+            break
+        chosen.append(few)
+    return chosen, n
+
+
+def _text(problem: GradedProblem, candidate: Candidate) -> str:
+    """Empty for a long solution, of which only the end is kept."""
+    excerpt = (problem.excerpts or {}).get(candidate.sample, Excerpt())
+    return excerpt.text if excerpt.num_chars <= MAX_WHOLE else ""
+
+
+def _with_texts(problem: GradedProblem) -> GradedProblem:
+    """Without scores, which the vote does not need."""
+    candidates = (replace(c, generation=_text(problem, c), score=None) for c in problem.candidates)
+    return replace(problem, candidates=tuple(candidates))
