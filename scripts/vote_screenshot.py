@@ -1,7 +1,7 @@
-"""Ask a running server's page one question, and take a screenshot of the vote, for the README.
+"""Take a screenshot of a result on the server's page, for the README.
 
-    quorum serve --generator local --stop none --n 4
-    python scripts/vote_screenshot.py http://127.0.0.1:8000 docs/images/vote.png
+    make serve  # ask the README's question, and copy the result's link
+    python scripts/vote_screenshot.py LINK docs/images/vote.png
 
 Needs Chromium and the Python package playwright.
 """
@@ -12,22 +12,26 @@ from pathlib import Path
 
 from playwright.sync_api import sync_playwright
 
-QUESTION = "What is 487 * 296?"
-WIDTH, MAX_WAIT_MS = 1280, 3_600_000
+WIDTH, MARGIN = 1280, 16
 
 
 def main(url: str, picture: Path) -> None:
-    """Save everything down to the last answer."""
+    """Save the part from the question to the corrections, which stand above the solution."""
     chromium = shutil.which("chromium") or shutil.which("google-chrome")
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox"])
-        page = browser.new_page(viewport={"width": WIDTH, "height": 800}, color_scheme="light")
+        page = browser.new_page(viewport={"width": WIDTH, "height": 2000}, color_scheme="light")
         page.goto(url)
-        page.fill("#question", QUESTION)
-        page.click("#solve")
-        page.wait_for_selector("#strategies", timeout=MAX_WAIT_MS)
-        bottom = page.evaluate("document.getElementById('clusters').getBoundingClientRect().bottom + scrollY")
-        area = {"x": 0, "y": 0, "width": WIDTH, "height": bottom + 20}
+        page.wait_for_selector("#strategies")
+        top, solution = (page.locator(name).bounding_box() for name in ("#result", "#answer .worked"))
+        assert top is not None
+        assert solution is not None
+        area = {
+            "x": top["x"] - MARGIN,
+            "y": top["y"],
+            "width": top["width"] + 2 * MARGIN,
+            "height": solution["y"] - top["y"],
+        }
         page.screenshot(path=picture, full_page=True, clip=area)  # type: ignore[arg-type]
         browser.close()
 

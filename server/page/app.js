@@ -61,7 +61,8 @@ function sentence(run) {
   if (run.phase === "failed") return "Stopped after " + drawn;
   if (!run.candidates.size && !run.numFailed) return "";
   const failed = run.numFailed ? ", " + count(run.numFailed, "sample") + " failed" : "";
-  const why = run.standing ? "one answer won the race" : "more samples would not change the answer";
+  const isRace = run.standing || run.settings.stop?.startsWith("race"); // the history keeps no standings
+  const why = isRace ? "one answer won the race" : "more samples would not change the answer";
   const numCancelled = run.result.usage.num_cancelled;
   const early = (["decided", "settled"].includes(run.result.stopped) ? ", stopped early because " + why : "") +
     (numCancelled ? "; " + count(numCancelled, "sample") + " cancelled" : "");

@@ -61,3 +61,12 @@ def test_the_page_strikes_the_old_number_out(client):
         page.click("#solve")
         expect(page.locator("#answer del").first).to_have_text("99,902", timeout=SLOWEST_MS)
         expect(page.locator("#answer .worked")).to_contain_text("99,242")
+
+
+def test_a_stored_race_claims_no_guarantee(client):
+    solved = client.post("/solve", json={"question": PALLETS, "n": 8, "stop": "race:2:1"}).json()
+    wait_until(lambda: client.get(f"/v1/solves/{solved['id']}").is_success)
+    with launched() as browser:
+        page = browser.new_page()
+        page.goto(f"{client.base_url}#solve/{solved['id']}")
+        expect(page.locator("#status")).to_contain_text("one answer won the race", timeout=SLOWEST_MS)

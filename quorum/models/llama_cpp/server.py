@@ -105,6 +105,7 @@ def _serve(settings: dict[str, Any]) -> None:
     os.dup2(2, 1)  # llama.cpp logs to both
     params = xllamacpp.CommonParams()
     params.model.path, params.port, params.api_keys = settings["model"], settings["port"], [settings["key"]]
+    params.model_alias = {Path(settings["model"]).stem}  # replies would name the file's whole path
     params.n_ctx, params.n_parallel, params.kv_unified = settings["context"], NUM_SLOTS, True
     params.chat_template = with_date(_chat_template(settings["model"]), DAY)
     params.default_template_kwargs = {"enable_thinking": "false"}

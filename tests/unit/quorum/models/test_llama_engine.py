@@ -77,7 +77,8 @@ def test_requests_that_pass_through_wait_for_room_and_have_a_length_limit(engine
         return list(engine.forward({"messages": messages, "grammar": "root ::= [0-9]{99}"}))
 
     with ThreadPoolExecutor(8) as threads:
-        assert [one["usage"]["completion_tokens"] for (one,) in threads.map(reply, range(8))] == [40] * 8
+        replies = [(one["model"], one["usage"]["completion_tokens"]) for (one,) in threads.map(reply, range(8))]
+    assert replies == [("tiny", 40)] * 8
 
 
 @pytest.mark.parametrize("field", [{"id_slot": 0}, {"lora": []}])
