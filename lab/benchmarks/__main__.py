@@ -23,40 +23,29 @@ HEAD = ("| task | compared with | times faster |", "| --- | --- | ---: |")
 DOCUMENT = ROOT / "docs" / "benchmarks.md"
 PLACE = re.compile(r"(?<=<!-- make bench -->\n).*(?=<!-- end of make bench -->)", re.DOTALL)
 OUTPUTS = ROOT / "build" / "benchmarks"
-BENCHMARKS = (  # the ends of their commands
-    "answers",
-    "rewards",
-    "extraction",
-    "programs",
-    "estimators",
-    "engines",
-    "engines --untrained --problems 2",
-    "scoring",
-    "self_sampling",
-    "trl ssft",
-    "trl evaluator",
-    "server",
-    "streams",
-    "overload",
-    "soak",
-    "bulk rows",
-    "bulk workers",
-    "growth",
-    "long_samples",
-)
+BENCHMARKS = {  # the ends of their commands, by the user's task
+    "Grade": ("answers", "rewards", "extraction", "programs"),
+    "Report and rerank": ("report", "estimators", "long_samples", "bulk rows", "growth"),
+    "Sample and score": ("engines", "engines --untrained --problems 2", "scoring", "bulk workers"),
+    "Serve": ("server", "streams", "overload", "soak"),
+    "Train": ("trl ssft", "trl evaluator", "self_sampling"),
+}
 
 
 def main() -> int:
     """Returns the exit code: 0 all ran, 1 a benchmark failed."""
     OUTPUTS.mkdir(parents=True, exist_ok=True)
     measured_on, ratios, has_failed = _machine(), [], False
-    for number, arguments in enumerate(BENCHMARKS, 1):
+    benchmarks = [(task, arguments) for task, group in BENCHMARKS.items() for arguments in group]
+    for number, (task, arguments) in enumerate(benchmarks, 1):
         command = f"python -m lab.benchmarks.bench_{arguments}"
-        say(f"[{number}/{len(BENCHMARKS)}] {command}")
+        say(f"[{number}/{len(benchmarks)}] {command}")
         lines, failed = run(command)
         has_failed |= failed
         name = "_".join(re.findall(r"\w+", arguments))
         (OUTPUTS / f"{name}.txt").write_text("\n".join([command, *lines, ""]), encoding="utf-8")
+        if arguments == BENCHMARKS[task][0]:
+            ratios.append(f"| **{task}** | | |")
         ratios += [f"| {line.removeprefix(MARK)} |" for line in lines if line.startswith(MARK)]
         _write("\n".join([measured_on, "", *HEAD, *ratios, ""]))  # so that an interrupted run keeps its results
     print(DOCUMENT)

@@ -6,6 +6,7 @@ python -m lab.benchmarks.bench_questions
 
 import json
 import time
+from statistics import fmean
 from typing import Any
 from urllib.request import Request, urlopen
 
@@ -62,7 +63,7 @@ def main() -> None:
             flush=True,
         )
     ratios = [ours / theirs for ours, theirs in zip(ours_s, plain_s, strict=True)]
-    print(f"{sum(ours_s) / sum(plain_s):.2f} times as long in all ({min(ratios):.2f} to {max(ratios):.2f})")
+    print(f"{fmean(ratios):.2f} times as long on average ({min(ratios):.2f} to {max(ratios):.2f})")
     print(f"scoring took {sum(scoring_s) / sum(ours_s):.1%} of Quorum's time")
 
 

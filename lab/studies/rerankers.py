@@ -1,21 +1,25 @@
 """Measure rerankers on held-out problems, and print the tables of docs/results.md.
 
-    python -m lab.studies.rerankers [gains] [calibration] [few] [scores]
+    python -m lab.studies.rerankers [gains] [calibration] [few] [scores] [baselines]
 
 A reranker does not know which model wrote a solution, except in the column that shows what this adds.
 """
 
 import sys
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from unittest.mock import patch
 
 import numpy as np
 
 from lab.studies import zero_eval
 from lab.studies.priors import learn_priors
-from lab.studies.results import STUDY, estimates
+from lab.studies.results import STUDY, estimates, is_count
 from lab.studies.sample_sets import GYM, RECENT_MODELS, WORD_PROBLEMS, dataset, graded_set, title, without
+from quorum.answers.policy import Policy
 from quorum.reranking.display.numbers import percent, points
+from quorum.reranking.graded import recalculated_problem
+from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.learned import priors
 from quorum.reranking.learned.cross_validation import CrossValidation, chance_right, cross_validate
 from quorum.reranking.learned.dataset import MODEL_LEVEL, Dataset
@@ -23,7 +27,7 @@ from quorum.reranking.learned.priors import SAVED_HALF, shipped
 from quorum.reranking.learned.reranker import Reranker
 from quorum.reranking.learned.training import train
 from quorum.reranking.report.gains import gain
-from quorum.reranking.strategies import WEIGHTED_VOTE
+from quorum.reranking.strategies import VOTE, WEIGHTED_VOTE
 from quorum.types import FloatArray
 
 CALIBRATED = ("mistral", "chatgpt", "llama", "svamp", "qwen", "qwen_train", "llama_gsm8k", "llama_8b", "qwen3_small")
@@ -131,6 +135,28 @@ def scores() -> Iterator[str]:
         yield _row(title(name), scorer, str(len(problems)), *cells)
 
 
+def baselines() -> Iterator[str]:
+    """What the vote gains without training: by preferring whole numbers that are not negative, or by recalculating."""
+    yield from _head("solutions by", "whole numbers", "recalculated")
+    means = []
+    for name in WORD_PROBLEMS:
+        problems = list(map(_with_rule, graded_set(name)))
+        found, corrected = estimates(problems), estimates([recalculated_problem(p, Policy()) for p in problems])
+        means.append([better.mean - found[VOTE].mean for better in (found[WEIGHTED_VOTE], corrected[VOTE])])
+        yield _row(title(name), *map(points, means[-1]))
+    yield _row("mean", *map(points, np.mean(means, axis=0)))
+
+
+def _with_rule(problem: GradedProblem) -> GradedProblem:
+    """With the texts of its excerpts, and a low score for negative and fractional answers."""
+    texts = {sample: excerpt.text for sample, excerpt in (problem.excerpts or {}).items()}
+    candidates = (
+        replace(c, generation=texts.get(c.sample, ""), score=1.0 if is_count(c.answer) else 0.001)
+        for c in problem.candidates
+    )
+    return replace(problem, candidates=tuple(candidates))
+
+
 def _applied(reranker: Reranker, data: Dataset) -> tuple[FloatArray, FloatArray]:
     """The confidence of a reranker on each subset, and the chance that it is right."""
     table_AF = data.answers_AF[:, [data.names.index(name) for name in reranker.answer_weights]]
@@ -151,7 +177,9 @@ def _row(*cells: str) -> str:
     return f"| {' | '.join(cells)} |"
 
 
-TABLES: dict[str, Callable[[], Iterator[str]]] = {table.__name__: table for table in (gains, calibration, few, scores)}
+TABLES: dict[str, Callable[[], Iterator[str]]] = {
+    table.__name__: table for table in (gains, calibration, few, scores, baselines)
+}
 
 if __name__ == "__main__":
     for wanted in sys.argv[1:] or TABLES:

@@ -106,6 +106,11 @@ def is_whole(answer: str | None) -> bool:
     return re.fullmatch(r"-?[\d,]+(\.0*)?", answer or "") is not None
 
 
+def is_count(answer: str | None) -> bool:
+    """Whether an answer is a whole number and not negative."""
+    return is_whole(answer and answer.lstrip("$")) and "-" not in str(answer)
+
+
 def with_whole_answers(problem: GradedProblem) -> GradedProblem:
     """A problem without the solutions whose answers are fractions, which are easy to reject."""
     return problem.with_only([place for place, c in enumerate(problem.candidates) if is_whole(c.answer)])

@@ -35,7 +35,8 @@ def complete_rows(name: str) -> list[Row]:
 def measured(name: str, rows: list[Row]) -> dict[str, str]:
     written = as_served(rows, recalculate=False)
     plain, verified_P = estimates(written), replayed(written, CPU_SLOTS)[0]
-    default_P, samples_P, _ = replayed(as_served(rows), CPU_SLOTS)
+    corrected = as_served(rows)
+    default_P, samples_P, _ = replayed(corrected, CPU_SLOTS)
     with_python = (
         [is_right for _, is_right, _ in graded(recorded(file_name(name)))] if recorded(file_name(name)) else []
     )
@@ -46,6 +47,8 @@ def measured(name: str, rows: list[Row]) -> dict[str, str]:
         "one sample": percent(plain["mean"].mean),
         "vote": percent(plain[VOTE].mean),
         "verifier": percent(verified_P.mean()),
+        "one recalculated": percent(estimates(corrected)["mean"].mean),
+        "recalculated vote": percent(estimates(corrected)[VOTE].mean),
         "default": percent(default_P.mean()),
         "over the vote": gain(default_P, plain[VOTE].values),
         "samples": "" if name == MATH else f"{samples_P.mean():.1f}",
