@@ -4,7 +4,7 @@
 | --- | --- |
 | `pip install` | it installs only Quorum, into a folder |
 | `make` | `make demo` uses this test's installation; `make test`, which CI has run before, is only planned |
-| the model `local` | the embedded models stand in, so the response's scores are replayed |
+| the model `local` | `make serve` gets a sample's recorded steps, and its scores are replayed; elsewhere `embedded` |
 | `train` | it takes a few steps on a few problems; `test_learning.py` checks that they learn |
 """
 
@@ -21,7 +21,7 @@ import httpx2 as httpx
 import pytest
 
 from lab.studies.words.sequential import stages
-from tests.chat_server import serving
+from tests.chat_server import ChatServer, serving
 from tests.conditions import needs_bubblewrap
 from tests.end_to_end.test_examples import ROOT, SERVER, blocks, run_program, run_python
 from tests.end_to_end.test_paper_recipes import BASE
@@ -29,6 +29,9 @@ from tests.end_to_end.test_paper_recipes import pytestmark as needs_models
 from tests.public_sets import write_public_sets
 
 pytestmark = [needs_models, needs_bubblewrap, pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs git")]
+SLIP = (
+    "\\[ (1.042)^6 \\approx 1.2717 \\]\n\\[ A = 2500 \\times 1.2717 \\]\n\\[ A \\approx 3184.25 \\]\n\\boxed{3184.25}"
+)
 SHORT = [
     f"generator.model.from={BASE}",
     "generator.run={max_steps: 12}",
@@ -62,7 +65,9 @@ class Reader:
                 run("make", "demo", "VENV=../venv", "--old-file=../venv/.extra-serve")
                 assert Path("demo-report/report.html").is_file()
             case ["make", "serve"]:
-                self.type(run("make", "-sn", "serve").splitlines()[-1].removeprefix(".venv/bin/"))
+                model = self.servers.enter_context(ChatServer(lambda _: {"content": SLIP}).running())
+                serve = run("make", "-sn", "serve").splitlines()[-1].removeprefix(".venv/bin/")
+                self.type(serve.replace("--generator local", f"--generator {model.url} --recalculate"))
             case ["make", target]:
                 assert run("make", "-n", target)
             case ["pip", *arguments]:
@@ -112,10 +117,10 @@ def test_the_readme_runs_from_top_to_bottom(tmp_path, tmp_path_factory, monkeypa
             elif language == "bash":
                 run_program(language, source, output)
             else:
-                for command in re.split(r"\n| && ", source.strip()):
+                for command in re.split(r"\n| && ", source.strip().replace("\\\n", "")):
                     reader.type(command)
     assert "base model, greedy" in Path("runs/words/comparison.md").read_text()
 
 
-def test_its_table_is_that_of_the_recorded_run():
-    assert "\n".join(stages()) in (ROOT / "README.md").read_text(encoding="utf-8")
+def test_the_table_that_it_links_to_is_that_of_the_recorded_run():
+    assert "\n".join(stages()) in (ROOT / "docs" / "results.md").read_text(encoding="utf-8")
