@@ -1,7 +1,7 @@
 """Engines run language models. Start with `protocols.py`, which they all implement, and `prompts.py`.
 
-The engines are `transformers_engine.py`, `openai_engine.py`, `vllm_engine.py` and `scripted.py`. Their machinery is in
-`pytorch/` and `remote/`.
+The engines are `transformers_engine.py`, `openai_engine.py`, `llama_engine.py`, `vllm_engine.py` and `scripted.py`.
+Their machinery is in `pytorch/`, `remote/` and `llama_cpp/`.
 """
 
 from quorum.models.protocols import (

@@ -84,15 +84,20 @@ class LlamaEngine(OpenAIEngine):
             raise InputError(OWN_FIELDS_REFUSED)
         return _BudgetedDraw(self._shared, request, sample, params, self._client if self.keeps_cache else None)
 
-    async def _forward(self, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]) -> None:
+    async def _forward_to(
+        self, server: ModelServer, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]
+    ) -> None:
+        """Like a sample, it takes a connection, then room, then a slot. Any other order could deadlock."""
         if OWN_FIELDS & body.keys():
             raise ErrorReply(400, OWN_FIELDS_REFUSED)
+        await _restarted()
         limit = body.get("max_completion_tokens") or body.get("max_tokens") or FORWARDED_TOKENS
         text = transcript(message.get("content") for message in body["messages"])
-        room = (body.get("n") or 1) * _room(json.dumps(body), limit)
+        takes_more_slots = (body.get("n") or 1) > 1  # which llama.cpp chooses, so it runs alone
+        room = sys.maxsize if takes_more_slots else _room(json.dumps(body), limit)
         async with _server().budget.reserved(room), _server().slots.taken(text) as slot:
             own = {"id_slot": slot.number} if self.keeps_cache else {}
-            await super()._forward({**body, **own, "max_tokens": limit, "max_completion_tokens": limit}, on_event)
+            await server.forward({**body, **own, "max_tokens": limit, "max_completion_tokens": limit}, on_event)
 
     def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
         """See `ReplyScorer`."""
@@ -110,8 +115,7 @@ class _BudgetedDraw(ServerDraw):
         self._keeper = keeper
 
     async def _send(self, server: ModelServer) -> tuple[Reply, Dialect]:
-        if not _server().is_running or _starting.locked():  # it has crashed since the sample was asked for
-            await asyncio.to_thread(running_server)
+        await _restarted()
         request, params = self._request, self._params
         messages = request.api_messages or request.chat_messages
         turns = [request.prompt] if request.is_raw else [message.get("content") for message in messages]
@@ -126,6 +130,12 @@ class _BudgetedDraw(ServerDraw):
                 if len(turns) == 1 and not request.is_raw:  # a verdict reads no other turns
                     await self._keeper.keep(slot)
                 return reply, dialect
+
+
+async def _restarted() -> None:
+    """Wait for the server, if it has crashed since the request was made."""
+    if not _server().is_running or _starting.locked():
+        await asyncio.to_thread(running_server)
 
 
 def _room(prompt: str, max_tokens: int) -> int:

@@ -132,7 +132,7 @@ class OpenAIEngine:
     async def _forward(self, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]) -> None:
         async def send(server: ModelServer) -> None:
             try:
-                await server.forward(body, on_event)
+                await self._forward_to(server, body, on_event)
             except ErrorReply as error:
                 if isinstance(limited := translated(server.url, error), RateLimited):
                     raise limited from error
@@ -142,6 +142,11 @@ class OpenAIEngine:
             await self._pool.request(send, num_attempts=1)
         except RateLimited as error:
             raise error.__cause__ or error from None
+
+    async def _forward_to(
+        self, server: ModelServer, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]
+    ) -> None:
+        await server.forward(body, on_event)
 
     def label_logprobs(self, prompts: Sequence[str], labels: Sequence[str]) -> list[tuple[float, ...] | None]:
         """log p(label | prompt) over the full vocabulary; None if the server rejects a single prompt as too long.

@@ -235,6 +235,7 @@ class ProblemSolver:
 
     def _online_vote(self, rule: StopRule, question: str, scorer: CachedScorer, order: Order) -> OnlineVote:
         options, selector = self._options, self.selector.for_problem(question)
+        needed = scorer if selector.needs.scores and not selector.scores_last else None
         monitor = rule.start(
             strategy=VOTE if selector.scores_last and selector.needs.scores else selector.name,
             budget=options.num_samples,
@@ -242,9 +243,8 @@ class ProblemSolver:
             order=order,
             k=options.k,
             top_n=options.top_n,
-            min_score=min_score(self._evaluator),
+            min_score=0.0 if needed is None else min_score(self._evaluator),
         )
-        needed = scorer if selector.needs.scores and not selector.scores_last else None
         return OnlineVote(monitor, needed, question, options.policy, in_order=rule.counts_in_order)
 
     @property

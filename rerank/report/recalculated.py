@@ -16,6 +16,7 @@ from quorum.types import Candidate
 
 MIN_CHARS, SHARE = 200_000, 0.08  # it reads so many characters, or this share of the excerpts if that is more
 FEW_SAMPLES = 4  # of each problem, if not all can be read: more problems tell more than more samples
+MAX_UNREAD = 0.2  # the share of solutions that may be too long to read
 MIN_PROBLEMS = 20  # fewer say little about the others
 SIGNIFICANCE = 0.05
 
@@ -65,9 +66,10 @@ class RecalculatedVote:
 def recalculated_vote(
     problems: Sequence[GradedProblem], n: int, policy: Policy, *, seed: int
 ) -> RecalculatedVote | None:
-    """The vote of at most n samples. None if no sample gets another answer, or too few problems can be read in time."""
+    """The vote of at most n samples. None if no sample gets another answer, or too little can be read."""
     written, n = _affordable(problems, n, seed)
-    if len(written) < min(MIN_PROBLEMS, len(problems)):
+    is_unread = [not c.generation for problem in written for c in problem.candidates]
+    if len(written) < min(MIN_PROBLEMS, len(problems)) or sum(is_unread) > MAX_UNREAD * len(is_unread):
         return None
     corrected = [recalculated_problem(problem, policy) for problem in written]
     if not (num_corrected := sum(bool(c.corrections) for problem in corrected for c in problem.candidates)):

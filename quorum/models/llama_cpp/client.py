@@ -107,7 +107,12 @@ class LlamaClient:
 
     async def save(self, slot: int, filename: str) -> None:
         """Write a slot's cache into the server's folder."""
-        await self._send(f"/slots/{slot}?action=save", {"filename": filename})
+        saving = asyncio.ensure_future(self._send(f"/slots/{slot}?action=save", {"filename": filename}))
+        try:
+            await asyncio.shield(saving)
+        except asyncio.CancelledError:  # llama.cpp writes the file all the same
+            saving.add_done_callback(lambda _: (self._server.folder / filename).unlink(missing_ok=True))
+            raise
 
     async def restore(self, slot: int, filename: str) -> None:
         await self._send(f"/slots/{slot}?action=restore", {"filename": filename})

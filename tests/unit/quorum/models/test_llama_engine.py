@@ -14,7 +14,7 @@ from quorum.models.llama_cpp.client import LlamaClient
 from quorum.models.llama_cpp.convert import write_gguf
 from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.protocols import ErrorReply
-from quorum.models.remote.event_loop import run
+from quorum.models.remote.event_loop import run, submit
 from tests.tiny_models import CHAT_TEMPLATE, tiny_model, tiny_tokenizer
 
 
@@ -79,6 +79,18 @@ def test_requests_that_pass_through_wait_for_room_and_have_a_length_limit(engine
     with ThreadPoolExecutor(8) as threads:
         replies = [(one["model"], one["usage"]["completion_tokens"]) for (one,) in threads.map(reply, range(8))]
     assert replies == [("tiny", 40)] * 8
+
+
+def test_a_request_that_needs_the_whole_cache_gets_its_turn_among_many_samples(engine):
+    grammar = {"grammar": "root ::= [0-9]{20}"}
+    drawn = engine.sample([Request("2 + 3 =", tuple(range(40)))], SamplingParams(max_tokens=20, extra_body=grammar))
+    next(drawn)
+    passing = submit(engine._forward({"messages": [{"role": "user", "content": "Hi"}], "n": 2, **grammar}, id))
+    try:
+        passing.result(timeout=300)  # a deadlock must not hang the tests
+    finally:
+        passing.cancel()
+    assert len(list(drawn)) == 39
 
 
 @pytest.mark.parametrize("field", [{"id_slot": 0}, {"lora": []}])

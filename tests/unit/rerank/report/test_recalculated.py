@@ -51,3 +51,8 @@ def test_gives_no_command_if_correcting_does_harm():
     text = str(quorum.report(harmed))
     assert "-50.0 (p < 0.001)" in text
     assert "--recalculate" not in text
+
+
+def test_is_left_out_if_many_solutions_are_too_long_to_read():
+    long = [row | {"generation": "Hm. " * 1001 * row["sample"] + row["generation"]} for row in rows()]
+    assert quorum.report(long).recalculated is None
