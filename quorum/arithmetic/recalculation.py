@@ -18,7 +18,8 @@ from quorum.types import Correction
 MAX_NUMBERS = 500
 MAX_DECIMALS = 4  # that a corrected number gets beyond those of the written one
 CENT_DECIMALS = 2  # with more, a number was rounded only to write it down
-CONSTANTS = frozenset(map(Fraction, (0.25, 0.5, *range(13), 16, 24, 30, 52, 60, 100, 360, 365, 1000, 3600)))
+CONSTANTS = frozenset(map(Fraction, (*range(13), 16, 24, 30, 52, 60, 100, 360, 365, 1000, 3600)))
+SHARES = Fraction(1, 2), Fraction(1, 4)  # which a question gives in words
 
 _DECIDES = re.compile(
     r"(?<![<>=-])[<>≤≥](?![<>])|\\[lg]eq?\b|\b(?:(?:is|are|not) (?:still )?(?:\w+er|more|less) than|exceeds?|enough"
@@ -77,7 +78,7 @@ class Trace:
             if len(origins) == 1:
                 self.changed[written] = Meaning(rounded(origins[0], numeral.decimals))
             else:
-                if self.changed and not self._is_part(written):
+                if self.changed and written not in SHARES and not self._is_part(written):
                     self.unexplained.add(written)
                 self._unchanged.add(written)
 

@@ -75,7 +75,7 @@ def replayed(
             np.take_along_axis(np.array(x), firsts_PO, axis=1)
             for x in (scores, [p.is_right for p in problems], lengths)
         )
-        for outcome, alone in zip(outcomes, (is_right, 1, length), strict=True):
+        for outcome, alone in zip(outcomes, (is_right, np.ones_like(length), length), strict=True):
             np.copyto(outcome, alone, where=score >= sure_score)
     return outcomes[0].mean(axis=1), outcomes[1].mean(axis=1), outcomes[2].mean(axis=1)
 
