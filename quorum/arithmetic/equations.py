@@ -13,7 +13,7 @@ from quorum.arithmetic.tokens import Token, tokens
 MAX_TOKENS = 120  # between two signs of equality
 MAX_ATTEMPTS = 6  # to find where an expression starts
 NEAR = Fraction(1, 20)  # a number within this share of a value is meant to be that value
-_STEP_NUMBER = re.compile(r"^\W*(?:step \d+|\d{1,2}[.)]\s)", re.IGNORECASE | re.MULTILINE)
+_STEP_NUMBER = re.compile(r"^[^\w\n]*(?:step \d+|\d{1,2}[.)]\s)", re.IGNORECASE | re.MULTILINE)
 _CONTINUES = ("equals", "plus", "minus", "times", "over")
 _PREPOSITIONS = ("in", "for", "over", "after", "on", "from", "during")
 

@@ -22,7 +22,7 @@ _REFUTED = re.compile(
 )
 _REMAINDER = re.compile(r"remainder|left over|\bR ?\d|\brest\b|余", re.IGNORECASE)
 _DASH_OR_SHARE = re.compile(r"[-–] |\d+/\d+ of [a-z]")  # Ann - 3 * 4 = 12; 3/5 of the hats = 30
-_CARRY = re.compile(r"\b(?:carry|carried|borrow)(?: the)? \d\b", re.IGNORECASE)  # one column of a long addition
+_CARRY = re.compile(r"\b(?:carry|carried|borrow)(?: the)? \d(?![.,]?\d)", re.IGNORECASE)  # a column of a long sum
 _CLOCK = re.compile(r"\d ?[ap]\.?m\b|o'clock", re.IGNORECASE)
 _DIMENSIONS = [
     set(units.split())

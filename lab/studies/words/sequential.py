@@ -1,9 +1,9 @@
 """The tables of `words-sequential-cpu`."""
 
-import re
 from collections.abc import Callable, Iterator
 from statistics import fmean
 
+from lab.studies.results import is_count
 from lab.studies.words.record import SUBSETS, Record, path_of, recorded
 from quorum.api.sample_data import grade_samples
 from quorum.pipelines.sequential.comparison import BASE, CONTROL, SCORES, accuracies, stage_table
@@ -67,7 +67,7 @@ def scores() -> Iterator[str]:
 
 def _is_count(row: Record) -> float:
     """1 unless the answer is negative or a fraction, as few right ones are."""
-    return 1.0 if re.fullmatch(r"\d+(\.0*)?", row.get("predicted_answer") or "") else 0.001
+    return 1.0 if is_count(row.get("predicted_answer")) else 0.001
 
 
 TABLES = (stages, baselines, subsets, scores)

@@ -101,6 +101,7 @@ def test_what_is_left_alone(text):
         ("P = 354.93 / 1.123\n6. Now divide by 1.123:\nP ≈ 314.67", "314.67", "316.06"),
         ("So, total planks = 1643 * 96\nTotal planks = 157,088", "088", "728"),
         ("$980 / 168 slices = approximately $5.733 per slice", "733", "833"),
+        ("I repay 36 * 155 = 5,680, since I borrow 5,000.", "680", "580"),
         ("- Total: 47 × 19 = **883**", "883", "893"),
         (r"\[ 123456 \times 654321 = 80779853386 \]", "386", "376"),
         (r"\(1234.5 \times 12 = 14824\)", "824", "814"),
