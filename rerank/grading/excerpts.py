@@ -32,12 +32,14 @@ class Excerpt:
         num_chars: the length of the whole solution.
         num_hesitations: words such as "wait" near its end.
         repetition: how well its end compresses, from 0 to nearly 1 for a model that is stuck in a loop.
+        num_reasoning_chars: how much of `text` came from a separate field of reasoning, if `text` is whole.
     """
 
     text: str = ""
     num_chars: int = 0
     num_hesitations: int = 0
     repetition: float = 0.0
+    num_reasoning_chars: int = 0
 
 
 def excerpt_of(generation: str, reasoning: str = "", *, max_whole: int = MAX_WHOLE) -> Excerpt:
@@ -53,6 +55,7 @@ def excerpt_of(generation: str, reasoning: str = "", *, max_whole: int = MAX_WHO
         num_chars=num_chars,
         num_hesitations=sum(map(style.count, HESITATIONS)),
         repetition=max(0.0, 1 - len(zlib.compress(loop, 1)) / (len(loop) + 20)),
+        num_reasoning_chars=len(reasoning),
     )
 
 

@@ -103,9 +103,9 @@ def _affordable(problems: Sequence[GradedProblem], n: int, seed: int) -> tuple[l
 
 
 def _text(problem: GradedProblem, candidate: Candidate) -> str:
-    """Empty for a long solution, of which only the end is kept."""
+    """What `rerank` would recalculate. Empty for a long solution, of which only the end is kept."""
     excerpt = (problem.excerpts or {}).get(candidate.sample, Excerpt())
-    return excerpt.text if excerpt.num_chars <= MAX_WHOLE else ""
+    return excerpt.text[excerpt.num_reasoning_chars :] if excerpt.num_chars <= MAX_WHOLE else ""
 
 
 def _with_texts(problem: GradedProblem) -> GradedProblem:

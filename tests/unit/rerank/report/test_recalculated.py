@@ -56,3 +56,8 @@ def test_gives_no_command_if_correcting_does_harm():
 def test_is_left_out_if_many_solutions_are_too_long_to_read():
     long = [row | {"generation": "Hm. " * 1001 * row["sample"] + row["generation"]} for row in rows()]
     assert quorum.report(long).recalculated is None
+
+
+def test_reasoning_in_a_field_of_its_own_is_not_read_as_in_rerank():
+    thought = [row | {"reasoning": "So 17 * 23 = 381. Wait, that is not asked."} for row in rows()]
+    assert quorum.report(thought).recalculated == quorum.report(rows()).recalculated
