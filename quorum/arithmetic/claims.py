@@ -48,6 +48,12 @@ class Claim(NamedTuple):
     is_right: bool
     steps: list[Step]
 
+    @property
+    def parts(self) -> list[Numeral]:
+        """The numbers on the right side of an exact rearrangement."""
+        left, right = self.equation.left, self.equation.right
+        return operands(right.expression) if not self.steps and left.value == right.value else []
+
 
 def claims(text: str, problem: str = "") -> list[tuple[int, int, bool]]:
     """Start, end and correctness of each calculation in a text. One that may mean something else is left out."""
@@ -77,9 +83,9 @@ def read_claims(text: str, problem: str) -> list[Claim]:
 
 @lru_cache(maxsize=64)
 def given_values(problem: str) -> frozenset[Fraction]:
-    """The numbers of a question, and what they become as rates."""
+    """The numbers of a question, their fractional parts, and what they become as rates."""
     values = [numeral.value for numeral in numerals(problem[:MAX_CHARS])]
-    return frozenset(rate for x in values for rate in (x, x / 100, 1 + x / 100, 1 - x / 100))
+    return frozenset(y for x in values for y in (x, x % 1, x / 100, 1 + x / 100, 1 - x / 100))
 
 
 def _judged(text: str, problem: str, has_commas: bool) -> list[Claim]:
@@ -89,6 +95,8 @@ def _judged(text: str, problem: str, has_commas: bool) -> list[Claim]:
             claim = _claim(equation, errors)
             if claim.is_right or not _is_doubtful(claim, text, problem):
                 found.append(claim)
+                if claim.parts and not _slack(equation.left.expression, errors):
+                    errors = {part.value: Fraction(0) for part in claim.parts} | errors
                 for expression, result, scale, is_right in claim.steps:
                     error = abs(scale * evaluate(expression) - result.value) + abs(scale) * _slack(expression, errors)
                     errors[result.value] = error if is_right else Fraction(0)

@@ -97,7 +97,9 @@ def _repeats_label(previous: Sequence[Part], parts: Sequence[Part], text: str) -
     if sum((token.kind == "open") - (token.kind == "close") for token in label):  # P(X = 4)
         return False
     side, own = leading(last), _trailing(label)
-    if side is None or is_single(side.expression) or len(side.tokens) < len(last) or (own and own.is_whole):
+    if side is None or is_single(side.expression) or len(side.tokens) < len(last):
+        return False
+    if own and own.is_whole and not (label[0].kind == "word" and is_single(own.expression)):  # Cost of 7 nights
         return False
     gap = text[last[-1].end : label[0].start]
     if _is_result(side, leading(parts[1]), gap):

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from quorum.arithmetic.claims import MAX_CHARS, Claim, Step, given_values, read_claims
 from quorum.arithmetic.equations import leading
-from quorum.arithmetic.expressions import OPERATIONS, Operation, evaluate, is_single, operands
+from quorum.arithmetic.expressions import OPERATIONS, Expression, Operation, evaluate, is_single, operands
 from quorum.arithmetic.numerals import Numeral, numerals, rounded
 from quorum.arithmetic.tokens import tokens
 from quorum.types import Correction
@@ -23,10 +23,12 @@ SHARES = Fraction(1, 2), Fraction(1, 4)  # which a question gives in words
 
 _DECIDES = re.compile(
     r"(?<![<>=-])[<>≤≥](?![<>])|\\[lg]eq?\b|\b(?:(?:is|are|not) (?:still )?(?:\w+er|more|less) than|exceeds?|enough"
-    r"|compar(?:e|ing|ison)\b|max\(|min\(|choose|better|best|divisible|remainder|wait\b|mistake|incorrect|error|oops"
+    r"|max\(|min\(|choose|better|best|divisible|remainder|wait\b|mistake|incorrect|error|oops"
     r"|(?:larg|small|high|low|great|cheap|bigg|clos)e(?:st\b|r(?! [a-z]+s\b)))",  # but not "smaller pieces"
     re.IGNORECASE,
 )
+_COMPARES = re.compile(r"\bcompar(?:e|ing|ison)\b", re.IGNORECASE)  # which may also mean to subtract
+_ASKS_DIFFERENCE = re.compile(r"\bhow (?:much|many) (?:more|less|fewer)\b|\bdifference\b", re.IGNORECASE)
 _NOT_A_NUMBER = re.compile(r"^\W*[-−]|\\(?!text|[$%,! ])|[π√!^]")
 _DIRECTED = re.compile(r"\b(?:up|down)\b")
 _ASKS_VALUE = re.compile(
@@ -82,6 +84,14 @@ class Trace:
                     self.unexplained.add(written)
                 self._unchanged.add(written)
 
+    def part(self, numeral: Numeral, whole: Expression) -> None:
+        """A number of a rearranged expression, as 0.34 is in `16.34 = 16 + 0.34`."""
+        is_known = all(one.value in self._unchanged and one.value not in self.unexplained for one in operands(whole))
+        if is_known and numeral.value not in self.changed:
+            self._unchanged.add(numeral.value)
+        else:
+            self.mention(numeral)
+
     def result(self, step: Step, *, is_approximate: bool) -> None:
         written, used = step.result.value, operands(step.expression)
         if any(numeral.value in self.unexplained for numeral in used):
@@ -115,17 +125,16 @@ class Trace:
     def _is_part(self, value: Fraction) -> bool:
         """Whether it is a part of a known factor, as 4000 and 736 are of 4736 in a long multiplication."""
         digits = str(value).rstrip("0")
-        return any(
-            known > value and digits in str(known) for known in self._unchanged - CONSTANTS if known.denominator == 1
-        )
+        return any(known > value and digits in str(int(known)) for known in self._unchanged - CONSTANTS)
 
 
 def _carried(answer: Numeral, text: str, found: Sequence[Claim], problem: str) -> dict[Numeral, Meaning]:
     """The new meaning of each number that a slip has changed. Raises Uncertain."""
     first = next((claim for claim in found if not claim.is_right), None)
-    if first is None or _DECIDES.search(text, first.equation.start):
+    if first is None or _decides(text[first.equation.start :], problem):
         return {}
     steps = {step.result.start: (step, claim.equation.is_approximate) for claim in found for step in claim.steps}
+    wholes = {part.start: claim.equation.left.expression for claim in found for part in claim.parts}
     trace, changes = Trace(problem, rounds_to_whole="nearest" in problem + text and not _DIRECTED.search(text)), {}
     if len(written := numerals(text)) > MAX_NUMBERS:
         raise Uncertain
@@ -133,6 +142,8 @@ def _carried(answer: Numeral, text: str, found: Sequence[Claim], problem: str) -
         if numeral.start in steps:
             step, is_approximate = steps[numeral.start]
             trace.result(step, is_approximate=is_approximate)
+        elif numeral.start in wholes:
+            trace.part(numeral, wholes[numeral.start])
         else:
             trace.mention(numeral)
         if numeral.value in trace.changed:
@@ -143,6 +154,10 @@ def _carried(answer: Numeral, text: str, found: Sequence[Claim], problem: str) -
     if len(again) < len(found) or not all(claim.is_right for claim in again):
         raise Uncertain
     return changes
+
+
+def _decides(text: str, problem: str) -> bool:
+    return bool(_DECIDES.search(text) or (_COMPARES.search(text) and not _ASKS_DIFFERENCE.search(problem)))
 
 
 def _is_slip(step: Step) -> bool:

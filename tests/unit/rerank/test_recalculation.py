@@ -38,6 +38,13 @@ def voter(text, problem):
         ("Pay 23 * $19.99 and 8% tax.", "23 * 19.99 = 458.77\n458.77 * 1.08 = 495.4716\n\\boxed{495.47}", "496.55"),
         ("$8,894 at 4.07% for 32 months?", "32 / 12 ≈ 2.6667\n8894 * 0.0407 * 2.6667 ≈ \\boxed{971.08}", "965.30"),
         ("Seven share $1,000. What do 286 pay?", "1000 / 7 ≈ 142.86\n142.86 * 286 = \\boxed{40757.96}", "40857.96"),
+        ("How much more are 17 * $23 than $300?", "17 * 23 = 381. Compare: 381 - 300 = 81\n#### 81", "91"),
+        (
+            "292 tickets at $18.76?",
+            "292 * 18 = 5256\n292 * 0.76 = 221.12\n5256 + 221.12 = 5477.12\n#### 5477.12",
+            "5477.92",
+        ),
+        ("17 * 23 + 31 * 19?!", "17 * 23 = 381\n31 * 19 = 31 * (20 - 1) = 589\n381 + 589 = 970\n#### 970", "980"),
         ("Half of 48 bags of 37?", "48 * 37 = 1766\n1766 * 0.5 = 883\n#### 883", "888"),
         ("What do two fifths make?", "0.2 + 0.2 = 0.5\n#### 0.5", "0.4"),
         ("48 bags of 37?", "48*37=<<48*37=1766>>1766\n#### 1766", "1776"),
@@ -54,13 +61,14 @@ def test_a_sample_votes_with_what_follows_from_its_steps(problem, text, answer):
         MENDED,
         "17 * 18 = 286, and 286 + 286 = 572.\n\\boxed{572}",
         "A: 17 * 23 = 381. B: 20 * 19 = 380. A is larger than B.\n\\boxed{381}",
+        "A: 17 * 23 = 381. B: 20 * 19 = 380. Compare them, and take A.\n\\boxed{381}",
         "17 * 23 = 381. A third of it is 127. 381 + 127 = 508\n\\boxed{508}",
         "17 * 23 = 381\n381 / 49 = 7.78, so we need \\boxed{8} buses.",
         "16 + 7 = 112\n\\boxed{112}",
         '{"work": "17 * 23 = 381", "answer": 381}',
         "```python\n17 * 23 = 381\n```\n\\boxed{381}",
     ],
-    ids=["right", "two meanings", "comparison", "unwritten step", "rounded up", "misprint", "JSON", "code"],
+    ids=["right", "two meanings", "comparison", "choice", "unwritten step", "rounded up", "misprint", "JSON", "code"],
 )
 def test_nothing_changes_in_doubt(text):
     assert voter(text, PALLETS).generation == text

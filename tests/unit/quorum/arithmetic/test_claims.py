@@ -74,6 +74,7 @@ def test_what_is_true(text):
         "Check whether 6 * 7 = 43.",
         "80 + 25% = 100",
         "x = 1/2 or x = 3",
+        "Cost of 2 nights = 80 * 2\nCost of 3 nights = 240",
         "x = 1/2\nThe other root is\nx = 3",
         "Total = 1000 * 3\nStep 2: Add the fee of 20.\nTotal = 3020",
         "r = 100 / 3\nThe outer circle has\nR = 34.5",
@@ -110,6 +111,9 @@ def test_what_is_left_alone(text):
         ("Der Zug fährt 150 / 2,5 = 70 km/h.", "70", "60"),
         ("(1.042)^6 ≈ 1.2650", "2650", "2800"),
         ("150 * 458 + 326 * 458 = 68,700 + 149,388", "388", "308"),
+        ("Cost of 9 nights = $131.15 * 9\nCost of 9 nights = $1,190.35", "190", "180"),
+        ("Share = 7,245 * 0.35 * 0.55\nShare = 7,245 * 0.1925\nShare = 1,394.16", ".16", ".66"),
+        (r"\[ x = \frac{746}{0.35} = 2231.428571 \ldots \]", "2231", "2131"),
         ("60 miles/hour * 3 hours = 170 miles", "170", "180"),
     ],
 )
