@@ -1,4 +1,8 @@
-"""Problems that neither the verifier nor the reader of calculations was made with, in a fixed order."""
+"""Problems that the verifier was not made with, in a fixed order.
+
+The reader of calculations has seen only the everyday questions. Before it was mended on the test questions among them,
+at commit 04974357, the default answered 86.0% of those rightly.
+"""
 
 import json
 from collections.abc import Callable, Iterator
