@@ -16,7 +16,7 @@ _PATTERNS = {  # the first that matches decides
     "prose": r"(?:(?<=\n)|(?<=[.:] )|\A)[A-Za-z#][^\n=≈＝.:\\`]*+(?=[.:]\s)",  # a whole sentence, to save time
     "power": r"\^|(?<=[\d)])\*\*(?=[\d(])|(?<=[\d)] )\*\*(?= [\d(])",
     "edge": r"\\[\[\]()]|\$\$|\\(?:begin|end)\{(?:align|gather|equation|split|eqnarray)[a-z*]{0,4}\}",
-    "skip": r"\*\*|\\?\$|[€£¥₹&~`\"\r\u00a0]|(?<=\d)(?:\\l?dots|…)|(?<=\d\d )\\l?dots(?= ?[\n$]| ?\\[\])])"
+    "skip": r"\*\*|\\?\$|[€£¥₹&~`\"\r\u00a0]|(?<=\d)(?:\\l?dots|…)|(?<=\d\d )\\l?dots(?= ?(?:[\n$]|\\[\])]|\Z))"
     r"|\\[,;:! ]|\\(?:left|right|[bB]igg?|displaystyle|boxed|mathbf)\b",
     "stop": r"<<|>>|[-=]>|[.,;:?。，：；→⇒]|\\(?:q?quad|implies|Rightarrow|therefore)\b",
     "equals": r"[=≈＝](?: (?:approximately|about|roughly)(?= \$?\d))?|\\approx(?![a-z])",

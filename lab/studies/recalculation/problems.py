@@ -1,7 +1,7 @@
 """Problems that the verifier was not made with, in a fixed order.
 
-The reader of calculations has seen only the everyday questions. Before it was mended on the test questions among them,
-at commit 04974357, the default answered 86.0% of those rightly.
+The everyday questions were used to develop recalculation. For their held-out result, run the study at commit 04974357
+with the current `data/`.
 """
 
 import json

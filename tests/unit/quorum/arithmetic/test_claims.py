@@ -114,6 +114,7 @@ def test_what_is_left_alone(text):
         ("Cost of 9 nights = $131.15 * 9\nCost of 9 nights = $1,190.35", "190", "180"),
         ("Share = 7,245 * 0.35 * 0.55\nShare = 7,245 * 0.1925\nShare = 1,394.16", ".16", ".66"),
         (r"\[ x = \frac{746}{0.35} = 2231.428571 \ldots \]", "2231", "2131"),
+        (r"x = 746/0.35 = 2231.428571 \dots", "2231", "2131"),
         ("60 miles/hour * 3 hours = 170 miles", "170", "180"),
     ],
 )
