@@ -55,12 +55,12 @@ class Point(NamedTuple):
         return float(self.pass_at(self.num_samples).mean())
 
 
-def recorded(path: Path = DATA) -> list[Point]:
-    return [Point(**json.loads(line)) for line in path.read_bytes().splitlines()]
+def recorded() -> list[Point]:
+    return [Point(**json.loads(line)) for line in DATA.read_bytes().splitlines()]
 
 
 def points_of(run: str, samples: Path) -> Iterator[Point]:
-    """One for each temperature in a file that is named after its step."""
+    """Count the correct samples at each temperature. The file's name gives the step."""
     step = int(re.findall(r"\d+", samples.name)[0])
     rows = sorted(read_rows([samples]), key=lambda row: (_temperature(row), row.id))
     for temperature, own in groupby(rows, key=_temperature):
@@ -73,7 +73,7 @@ def _temperature(row: Row) -> float:
 
 
 def _with_several_steps(recipe: SelfSamplingRecipe, folder: Path) -> SelfSamplingRecipe:
-    """The recipe on the problems that take more than one operation. SVAMP's equations tell which of its own do."""
+    """Keep only the problems with several operations. SVAMP has no programs, so its equations decide."""
     recipe = with_problem_files(recipe)
     assert recipe.evaluation is not None
     svamp = read_problems([with_problem_files(SamplesSection(problems=Path("svamp:all"))).problems])
@@ -133,13 +133,13 @@ def _write(path: Path, lines: Iterable[str]) -> None:
         write_lines(lines, file)
 
 
-def record(runs: Iterable[str], folder: Path, *, overrides: Iterable[str] = (), data: Path = DATA) -> None:
-    """Replace the points of some runs in `data`."""
+def record(runs: Iterable[str], folder: Path) -> None:
+    """Measure some runs, and replace their recorded points."""
     for run in runs:
-        recipe = _with_several_steps(load_recipe(SelfSamplingRecipe, RECIPE, [RUNS[run], *overrides]), folder)
+        recipe = _with_several_steps(load_recipe(SelfSamplingRecipe, RECIPE, [RUNS[run]]), folder)
         points = measure(run, recipe, RunFolder(folder / run))
-        others = [point for point in recorded(data) if point.run != run] if data.exists() else []
-        _write(data, (json.dumps(point._asdict(), separators=(",", ":")) for point in (*others, *points)))
+        others = [point for point in recorded() if point.run != run] if DATA.exists() else []
+        _write(DATA, (json.dumps(point._asdict(), separators=(",", ":")) for point in (*others, *points)))
 
 
 if __name__ == "__main__":
