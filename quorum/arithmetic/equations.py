@@ -92,18 +92,22 @@ def _chains(found: Iterable[Token]) -> Iterator[tuple[list[Part], list[Token]]]:
 def _repeats_label(previous: Sequence[Part], parts: Sequence[Part], text: str) -> bool:
     """Whether `Total = 3 * 4` is followed by `Total = 12`. But `x = 1/2` and `x = 3` may be two solutions."""
     label, last = parts[0], previous[-1]
-    if not label or _name(label) != _name(previous[0]):
+    is_same = _name(label) == _name(previous[0])
+    if not label or not (is_same or _introduces(previous[0], label)):
         return False
     if sum((token.kind == "open") - (token.kind == "close") for token in label):  # P(X = 4)
         return False
     side, own = leading(last), _trailing(label)
     if side is None or is_single(side.expression) or len(side.tokens) < len(last):
         return False
-    if own and own.is_whole and not (label[0].kind == "word" and is_single(own.expression)):  # Cost of 7 nights
+    has_words = any(token.kind == "word" for token in label)
+    if own and own.is_whole and not (has_words and is_single(own.expression)):  # Cost of 7 nights; 8% tax
         return False
     gap = text[last[-1].end : label[0].start]
     if _is_result(side, leading(parts[1]), gap):
         return True
+    if not is_same:
+        return False
     between = [token.kind for token in tokens(gap, has_commas=False)]
     if label[0].kind == "word":
         return "line" in between and not any(map(str.isdigit, gap))
@@ -114,6 +118,11 @@ def _repeats_label(previous: Sequence[Part], parts: Sequence[Part], text: str) -
 def _name(label: Part) -> list[str]:
     """A sentence may capitalize a word, but `r` and `R` differ."""
     return [token.text.lower() if token.kind == "word" else token.text for token in label]
+
+
+def _introduces(sentence: Part, label: Part) -> bool:
+    """Whether a sentence ends with a variable, as `Let the cost be C` does."""
+    return [token.kind for token in sentence[-2:]] == ["word", "other"] and _name(sentence[-1:]) == _name(label)
 
 
 def _is_result(calculation: Side, later: Side | None, gap: str) -> bool:

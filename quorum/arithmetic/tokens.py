@@ -81,7 +81,7 @@ def _is_prose(word: re.Match[str]) -> bool:
     text, start, end = word.string, *word.span()
     if end - start == 1:
         return _ONE_LETTER_WORD.match(text, start) is not None
-    touches = text[start - 1 : start].isdigit() or text[end : end + 1] == "(" or text[end : end + 1].isdigit()
+    touches = text[start - 1 : start].isdigit() or text[end : end + 1] == "(" or text[end : end + 1].isdecimal()
     return (
         not (touches and word[0].isascii()) and not _CALCULATES.fullmatch(word[0]) and not _VARIABLES.match(text, start)
     )

@@ -78,6 +78,9 @@ def test_what_is_true(text):
         "x = 1/2\nThe other root is\nx = 3",
         "Total = 1000 * 3\nStep 2: Add the fee of 20.\nTotal = 3020",
         "r = 100 / 3\nThe outer circle has\nR = 34.5",
+        "One root is x = 100 / 3\nx = 12 is the other.",
+        "Then 2x = 100 / 3\nx = 34",
+        "2 nights = 80 * 2\n3 nights = 240",
         "0x2730 = 10032 in decimal",
         "7 + 8 + 4 = 20 (carry the 2)",
         "$e^{1000} = 5$",
@@ -116,6 +119,10 @@ def test_what_is_left_alone(text):
         (r"\[ x = \frac{746}{0.35} = 2231.428571 \ldots \]", "2231", "2131"),
         (r"x = 746/0.35 = 2231.428571 \dots", "2231", "2131"),
         ("60 miles/hour * 3 hours = 170 miles", "170", "180"),
+        ("18 ft × 23 ft = 404 ft²", "404", "414"),
+        ("Volume = 18 * 23 * 11\nVolume = 4,544 cm³", "544", "554"),
+        ("Let the cost be C = 347 * 286\nC = 99,902", "902", "242"),
+        ("15% tip = 248 * 0.15\n15% tip = $36.20", "36.", "37."),
     ],
 )
 def test_a_slip_is_found_and_its_twin_is_true(text, false, true):
