@@ -1,7 +1,7 @@
 """Problems that the verifier was not made with, in a fixed order.
 
 The everyday questions were used to develop recalculation. For their held-out result, run the study at commit 04974357
-with the current `data/`.
+with the current `data/`. GSM-Hard has the same figures at commit c984f3c0, before its samples led to any change.
 """
 
 import json
