@@ -103,10 +103,11 @@ def _repeats_label(previous: Sequence[Part], parts: Sequence[Part], text: str) -
     has_words = any(token.kind == "word" for token in label)
     if own and own.is_whole and not (has_words and is_single(own.expression)):  # Cost of 7 nights; 8% tax
         return False
+    may_convert = own and own.is_whole and label[0].kind != "word"  # 3 miles = 3 * 1760, and 3 miles = 15840 feet
     gap = text[last[-1].end : label[0].start]
     if _is_result(side, leading(parts[1]), gap):
         return True
-    if not is_same:
+    if may_convert or not is_same:
         return False
     between = [token.kind for token in tokens(gap, has_commas=False)]
     if label[0].kind == "word":

@@ -81,6 +81,8 @@ def test_what_is_true(text):
         "One root is x = 100 / 3\nx = 12 is the other.",
         "Then 2x = 100 / 3\nx = 34",
         "2 nights = 80 * 2\n3 nights = 240",
+        "3 miles = 3 * 1760\n3 miles = 15840 feet",
+        "5 feet = 5 * 12\n5 feet = 152.4 cm",
         "0x2730 = 10032 in decimal",
         "7 + 8 + 4 = 20 (carry the 2)",
         "$e^{1000} = 5$",
