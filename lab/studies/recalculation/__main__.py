@@ -6,6 +6,7 @@ A race ends after the four recorded samples, where the server would draw up to e
 can change a grade, so its samples are not counted.
 """
 
+import re
 from itertools import groupby
 
 import numpy as np
@@ -18,11 +19,15 @@ from lab.studies.recalculation.reader import graded
 from lab.studies.recalculation.record import NUM_SAMPLES, recorded
 from lab.studies.recalculation.with_python import file_name
 from lab.studies.results import estimates
+from quorum.answers import is_correct
 from quorum.reranking.display.numbers import percent
 from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import gain
 from quorum.reranking.strategies import VOTE
 from quorum.samples import Row
+
+_OUTPUT = re.compile(r"^```\n```output\n(.*?)^```", re.DOTALL | re.MULTILINE)
+_NUMBER = re.compile(r"-?\d+(?:,\d{3})*(?:\.\d+)?")
 
 
 def complete_rows(name: str) -> list[Row]:
@@ -32,14 +37,27 @@ def complete_rows(name: str) -> list[Row]:
     return [row for rows in by_problem if len(rows) == NUM_SAMPLES for row in rows]
 
 
+def prints_answer(row: Row) -> bool:
+    """Whether the last number that Python printed is the right answer, whatever the model made of it."""
+    *_, last = None, *_NUMBER.findall("".join(_OUTPUT.findall(row.generation)))
+    return is_correct(last, problem=row.problem, expected=row.expected_answer or "")
+
+
+def with_python(name: str) -> tuple[str, str]:
+    """The share of right samples, and that with a right answer or output. Blank until the whole set is recorded."""
+    if len(rows := recorded(file_name(name))) < NUM_PROBLEMS:
+        return "", ""
+    grades = [(is_right, is_right or prints_answer(row)) for row, is_right, _ in graded(rows)]
+    stated, printed = np.mean(grades, axis=0)
+    return percent(stated), percent(printed)
+
+
 def measured(name: str, rows: list[Row]) -> dict[str, str]:
     written = as_served(rows, recalculate=False)
     plain, verified_P = estimates(written), replayed(written, CPU_SLOTS)[0]
     corrected = as_served(rows)
     default_P, samples_P, _ = replayed(corrected, CPU_SLOTS)
-    with_python = (
-        [is_right for _, is_right, _ in graded(recorded(file_name(name)))] if recorded(file_name(name)) else []
-    )
+    stated, printed = with_python(name)
     stays_right = [is_right for _, was_right, is_right in graded(rows) if was_right]
     return {
         "set": name,
@@ -52,7 +70,8 @@ def measured(name: str, rows: list[Row]) -> dict[str, str]:
         "default": percent(default_P.mean()),
         "over the vote": gain(default_P, plain[VOTE].values),
         "samples": "" if name == MATH else f"{samples_P.mean():.1f}",
-        "one with Python": percent(float(np.mean(with_python))) if len(with_python) == NUM_PROBLEMS else "",
+        "one with Python": stated,
+        "or its output": printed,
         "spoilt": f"{stays_right.count(False)} of {len(stays_right)}",
     }
 
