@@ -19,7 +19,7 @@ from lab.studies.recalculation.reader import graded
 from lab.studies.recalculation.record import NUM_SAMPLES, recorded
 from lab.studies.recalculation.with_python import file_name
 from lab.studies.results import estimates
-from quorum.answers import is_correct
+from quorum.answers import extract_answer, is_correct
 from quorum.reranking.display.numbers import percent
 from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import gain
@@ -27,7 +27,6 @@ from quorum.reranking.strategies import VOTE
 from quorum.samples import Row
 
 _OUTPUT = re.compile(r"^```\n```output\n(.*?)^```", re.DOTALL | re.MULTILINE)
-_NUMBER = re.compile(r"-?\d+(?:,\d{3})*(?:\.\d+)?")
 
 
 def complete_rows(name: str) -> list[Row]:
@@ -38,9 +37,10 @@ def complete_rows(name: str) -> list[Row]:
 
 
 def prints_answer(row: Row) -> bool:
-    """Whether the last number that Python printed is the right answer, whatever the model made of it."""
-    *_, last = None, *_NUMBER.findall("".join(_OUTPUT.findall(row.generation)))
-    return is_correct(last, problem=row.problem, expected=row.expected_answer or "")
+    """Whether the last line that Python printed has the right answer, whatever the model made of it."""
+    last_line = "".join(_OUTPUT.findall(row.generation)).strip().rpartition("\n")[2]
+    answer = extract_answer(last_line, problem=row.problem)
+    return is_correct(answer, problem=row.problem, expected=row.expected_answer or "")
 
 
 def with_python(name: str) -> tuple[str, str]:
