@@ -108,9 +108,12 @@ _FILLER = re.compile(
     r"(?:[\s:：,*_}]|\b(?:therefore|thus|then|so|simply|just|approximately|about|roughly|around|exactly"
     r"|equal to|given by|clearly|indeed|hence|now|also|option|choice|equals|is|are|that|found to be)\b"
     r"|\bthe (?:number|value)(?=\s[-$\\\d])|\beither\b"
+    r"|```(?:[a-z][a-z\d+-]{0,15})?[ \t\r]{0,8}\n(?!```)"  # opens a block, and may name its language
     r"|[≈~]|\\approx(?![a-z])){0,12}",
     re.IGNORECASE,
 )
+# A block of Python that is more than a value
+_PROGRAM = re.compile(r"[\s:：*_]{0,12}```py\w{0,5}[ \t\r]{0,8}\n(?:print\(|[^\n]*+\n(?!\s{0,8}```))")
 _NUMBER_STARTS = frozenset("0123456789$-\\")
 _DENIAL = re.compile(r"(?:not|never|neither|n't|no longer)\b", re.IGNORECASE)
 # Remarks about an answer: "a 2-digit number", "100% correct"
@@ -264,6 +267,8 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
     if marker.kind == "roots":
         payload = payload.replace("**", "")  # The roots are **2** and **3**
     if marker.kind == "hashes" and (_NUMBERED_TITLE.match(payload) or _is_heading(payload)):
+        return None
+    if _PROGRAM.match(payload):
         return None
     filler = _FILLER.match(payload)
     payload = payload[filler.end() :] if filler else payload

@@ -50,6 +50,9 @@ _MAX_INSTRUCTION = 2_000  # characters
 _MIN_PROBLEM = 10  # characters; a shorter one may occur in its solution by chance
 _CODE = re.compile(r"^```python\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
 _CALL = re.compile(_CODE.pattern + r"\n```output\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
+_JSON_CALL = re.compile(  # small models forget closing quotes and braces
+    r'\{\s*+"name": ?"[\w.]{1,40}",\s*+"(?:arguments|parameters)": ?\{\s*+"code": ?"(?:[^"\\\n]|\\.)*+"?(?:\s*+\}){0,2}'
+)
 _TOOL_OUTPUTS = {  # how they open, and how they close
     **{
         f"<{tag}>": f"</{tag}>" for tag in ("tool_response", "tool_result", "tool_output", "interpreter", "observation")
@@ -100,7 +103,7 @@ def after_instruction(text: str, problem: str) -> str | None:
 def without_calls(text: str) -> tuple[str, bool]:
     """Remove calls of tools and blocks of Python with their outputs, and say whether the text ends with one.
 
-    Such a text also loses its other blocks of Python, because models quote their code after they have answered.
+    Such a text also loses its other code, in blocks or as JSON, because models quote it after they have answered.
     """
     if _TOOL_OUTPUT_START.search(text) or "[TOOL_RESULTS]" in text:
         *turns, reply = map(without_role, _TOOL_OUTPUT.split(text))
@@ -110,7 +113,9 @@ def without_calls(text: str) -> tuple[str, bool]:
     if "`" not in text or "```output" not in text:  # one character is found many times faster
         return text, False
     parts = _CALL.split(text)
-    return (_CODE.sub("", "".join(parts)), not parts[-1].strip()) if len(parts) > 1 else (text, False)
+    if len(parts) == 1:
+        return text, False
+    return _JSON_CALL.sub("", _CODE.sub("", "".join(parts))), not parts[-1].strip()
 
 
 def _last_close(text: str, floor: int) -> int:

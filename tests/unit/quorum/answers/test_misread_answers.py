@@ -80,6 +80,37 @@ def test_a_tools_output_is_no_answer(call):
 
 
 @pytest.mark.parametrize(
+    "quoted",
+    [
+        '{"name": "run_python", "arguments": {"code": "x = 6\\nprint(x * 7)"}}',
+        '```json\n{\n  "name": "run_python",\n  "arguments": {\n    "code": "print(\\"6\\" * 7)"\n}\n```',
+        '{"name": "python", "parameters": {"code": "print(6 * 7)\\"}}',
+    ],
+)
+def test_a_call_that_is_quoted_after_it_ran_is_no_answer(quoted):
+    ran = "```python\nprint(6 * 7)\n```\n```output\n42\n```\n"
+    assert quorum.extract(f"{ran}The final answer is:\n\n{quoted}") is None
+    assert quorum.extract(f"{ran}She has 42 pens.\n\nHere is the call:\n\n{quoted}") == "42"
+
+
+def test_an_answer_in_the_form_of_a_call_counts():
+    ran = "```python\nprint(6 * 7)\n```\n```output\n42\n```\n"
+    assert quorum.extract(ran + '{"name": "submit", "arguments": {"answer": 43}}') == "43"
+
+
+@pytest.mark.parametrize("language", ["", "text", "plaintext", "latex", "json", "python"])
+@pytest.mark.parametrize("answer", ["42", r"\frac{1}{2}", "[1, 2]", "yes", "Evelyn"])
+@pytest.mark.parametrize("marker", ["The final answer is:\n\n", "Answer: ", "### Final Answer\n"])
+def test_a_blocks_language_is_no_answer(marker, language, answer):
+    assert quorum.extract(f"It takes 3 steps.\n\n{marker}```{language}\n{answer}\n```") == answer
+
+
+@pytest.mark.parametrize("program", ["x = 3\nprint(x * 4)", "import math\nmath.lcm(3, 4)", "print(3 * 4)"])
+def test_a_program_is_no_answer(program):
+    assert quorum.extract(f"Answer:\n```python\n{program}\n```\nSo she has 12 pens.") == "12"
+
+
+@pytest.mark.parametrize(
     "instruction",
     [
         r"Put your final answer in \boxed{X}.",
