@@ -10,12 +10,14 @@ from dataclasses import dataclass, replace
 from quorum.answers.comparing.asked import as_asked
 from quorum.answers.comparing.choices import has_choices
 from quorum.answers.finding.boxes import is_empty_box
+from quorum.answers.finding.conclusion import repeated_output
 from quorum.answers.finding.endings import Ending, end_of_solution, ending, is_broken
 from quorum.answers.finding.forms import Form, all_parts, asked_form, form_of, in_form
 from quorum.answers.finding.marks import MAX_SOLUTION, find_answer, guess, last_firm
 from quorum.answers.finding.phrases import chosen_letter
 from quorum.answers.finding.thinking import (
     after_instruction,
+    last_printed,
     solution_span,
     without_calls,
     without_prompt,
@@ -90,6 +92,7 @@ def read_sample(
         last_number: whether a finished text that marks no answer gets the value in its conclusion.
         as_written: keep the answer as the text has it, for a caller that applies `as_asked` later.
     """
+    printed = last_printed(text)
     text, ends_with_output = without_calls(without_prompt(text))
     if problem and (reply := after_instruction(text, problem.strip())) is not None:
         text = reply
@@ -97,6 +100,7 @@ def read_sample(
     sample = _Sample(
         solution=without_role(text[max(start, end - MAX_SOLUTION) : end]),
         closed=text[max(0, start - _LAST_WORDS) : start] or (reasoning or "")[-_LAST_WORDS:],
+        printed=printed,
         problem=problem,
         expected=expected,
         policy=policy,
@@ -153,10 +157,11 @@ def read_samples(
 
 @dataclass(frozen=True, slots=True)
 class _Sample:
-    """A sample's solution, and the end of the reasoning that was `closed` before it."""
+    """A sample's solution, the end of the reasoning that was `closed` before it, and what its code `printed` last."""
 
     solution: str
     closed: str
+    printed: str
     problem: str | None
     expected: str | None
     policy: Policy
@@ -180,6 +185,8 @@ class _Sample:
             return cut
         answer = statement.answer if statement else guess(solution, last_number=last_number)
         if last_number and not is_marked:
+            if self.printed and self.problem:
+                answer = repeated_output(solution[-_LONG:], self.printed, self.problem[-_LONG:]) or answer
             answer = in_form(self._form.kind, solution) or answer
         elif statement and is_marked and solution.find("box", 0, statement.start) >= 0:
             answer = all_parts(self._form.num_parts, solution, statement.start) or answer

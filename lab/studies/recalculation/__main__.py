@@ -6,7 +6,6 @@ A race ends after the four recorded samples, where the server would draw up to e
 can change a grade, so its samples are not counted.
 """
 
-import re
 from itertools import groupby
 
 import numpy as np
@@ -20,13 +19,12 @@ from lab.studies.recalculation.record import NUM_SAMPLES, recorded
 from lab.studies.recalculation.with_python import file_name
 from lab.studies.results import estimates
 from quorum.answers import extract_answer, is_correct
+from quorum.answers.finding.thinking import last_printed
 from quorum.reranking.display.numbers import percent
 from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import gain
 from quorum.reranking.strategies import VOTE
 from quorum.samples import Row
-
-_OUTPUT = re.compile(r"^```\n```output\n(.*?)^```", re.DOTALL | re.MULTILINE)
 
 
 def complete_rows(name: str) -> list[Row]:
@@ -38,8 +36,7 @@ def complete_rows(name: str) -> list[Row]:
 
 def prints_answer(row: Row) -> bool:
     """Whether the last line that Python printed has the right answer, whatever the model made of it."""
-    last_line = "".join(_OUTPUT.findall(row.generation)).strip().rpartition("\n")[2]
-    answer = extract_answer(last_line, problem=row.problem)
+    answer = extract_answer(last_printed(row.generation), problem=row.problem)
     return is_correct(answer, problem=row.problem, expected=row.expected_answer or "")
 
 

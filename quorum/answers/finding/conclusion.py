@@ -207,6 +207,18 @@ def repeated_result(text: str, start: int, sentence: str) -> str | None:
     return None if "=" in sentence else _same_as_result(text, start, find_values(sentence))
 
 
+def repeated_output(text: str, printed: str, problem: str) -> str | None:
+    """The value in the concluding sentence that code has printed, if its other values are all given in the problem."""
+    text = without_closing(text).strip()
+    values, result = find_values(text), last_value(printed[-_REACH:])
+    if not values or result is None:
+        return None
+    _, inside = _conclusion(text, _sentence_starts(text, values), values)
+    stated = {_plain(value.answer): value.answer for value in inside}
+    repeated = stated.pop(_plain(result), None)
+    return repeated if repeated and stated.keys() <= {_plain(value.answer) for value in find_values(problem)} else None
+
+
 def _same_as_result(text: str, start: int, values: list[ValueSpan]) -> str | None:
     """The last of the values that is the result of the last calculation before `start`.
 

@@ -51,7 +51,8 @@ _MIN_PROBLEM = 10  # characters; a shorter one may occur in its solution by chan
 _CODE = re.compile(r"^```python\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
 _CALL = re.compile(_CODE.pattern + r"\n```output\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
 _JSON_CALL = re.compile(  # small models forget closing quotes and braces
-    r'\{\s*+"name": ?"[\w.]{1,40}",\s*+"(?:arguments|parameters)": ?\{\s*+"code": ?"(?:[^"\\\n]|\\.)*+"?(?:\s*+\}){0,2}'
+    r'\{\s*+"name": ?"[\w.]{1,40}",\s*+"(?:arguments|parameters)": ?\{\s*+"code": ?'
+    r'(?:"""(?s:.*?)(?:"""|\Z)|"(?:[^"\\\n]|\\.)*+"?)(?:\s*+\}){0,2}'
 )
 _TOOL_OUTPUTS = {  # how they open, and how they close
     **{
@@ -116,6 +117,13 @@ def without_calls(text: str) -> tuple[str, bool]:
     if len(parts) == 1:
         return text, False
     return _JSON_CALL.sub("", _CODE.sub("", "".join(parts))), not parts[-1].strip()
+
+
+def last_printed(text: str) -> str:
+    """The last line of the last block of output; empty if there is none."""
+    start = text.rfind("\n```\n```output\n") if "`" in text else -1
+    output = "" if start < 0 else text[start:].split("```", 3)[2].removeprefix("output")
+    return output.strip().rpartition("\n")[2]
 
 
 def _last_close(text: str, floor: int) -> int:

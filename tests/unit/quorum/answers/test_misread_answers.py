@@ -84,6 +84,7 @@ def test_a_tools_output_is_no_answer(call):
     [
         '{"name": "run_python", "arguments": {"code": "x = 6\\nprint(x * 7)"}}',
         '```json\n{\n  "name": "run_python",\n  "arguments": {\n    "code": "print(\\"6\\" * 7)"\n}\n```',
+        '{"name": "run_python", "arguments": {"code": """\nx = "6"\nprint(x * 7)\n"""}}',
         '{"name": "python", "parameters": {"code": "print(6 * 7)\\"}}',
     ],
 )
@@ -93,9 +94,39 @@ def test_a_call_that_is_quoted_after_it_ran_is_no_answer(quoted):
     assert quorum.extract(f"{ran}She has 42 pens.\n\nHere is the call:\n\n{quoted}") == "42"
 
 
+@pytest.mark.parametrize(
+    ("output", "conclusion", "answer"),
+    [
+        ("10", "So he has 10 pens after buying 6.", "10"),
+        ("start 4\nHe has 10 pens.", "The output is 10, which includes the first 4 pens.", "10"),
+        ("1010.0", "So he pays $1,010 for the 6 pens.", "$1,010"),
+        ("10", "So the 10 pens cost $30.", "$30"),
+        ("10", "So he has 11 pens.", "11"),
+        ("10", "He has 10 pens. The answer is 6.", "6"),
+        ("10", "The code is right.", None),
+    ],
+)
+def test_an_output_tells_the_result_in_a_conclusion_from_what_was_given(output, conclusion, answer):
+    assert quorum.extract(f"```python\nf()\n```\n```output\n{output}\n```\n{conclusion}", problem=QUESTION) == answer
+
+
 def test_an_answer_in_the_form_of_a_call_counts():
     ran = "```python\nprint(6 * 7)\n```\n```output\n42\n```\n"
     assert quorum.extract(ran + '{"name": "submit", "arguments": {"answer": 43}}') == "43"
+
+
+@pytest.mark.parametrize(
+    "remark",
+    [
+        ", which represents the total cost of supplies for all 3 students.",
+        ", which is what he pays for 3 tickets.",
+        " dollars which she earns in 3 days.",
+        ", the cost of 3 tickets.",
+        ", representing the total cost for 3 days.",
+    ],
+)
+def test_what_an_answer_stands_for_does_not_replace_it(remark):
+    assert quorum.grade(f"The final answer is 72{remark}", expected="72")
 
 
 @pytest.mark.parametrize("language", ["", "text", "plaintext", "latex", "json", "python"])
