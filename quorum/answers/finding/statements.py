@@ -154,7 +154,7 @@ _DANGLING = re.compile(
 )
 # What a number counts does something: "6 tickets cost", but not "6 because", "6, the cost of" or "6 tickets"
 _SUBJECT = re.compile(
-    r"(?:\s(?!because|since|which|as\b|if\b)[^\W\d_]{1,20}){0,4}?\s(?:costs?(?!\s(?:of|for|per)\b)|weighs?|takes?"
+    r"(?<!,)(?:\s(?!because|since|which|as\b|if\b)[^\W\d_]{1,20}){0,4}?\s(?:costs?|weighs?|takes?"
     r"|makes?|gives?|equals?|earns?|needs?|holds?"
     r"|contains?|fills?|uses?|requires?|have|has|sells? for|(?:is|are) (?:worth|equal to|(?=[$€£]))"
     r"|pays?|reads?|drives?|travels?|walks?|produces?|lasts?|form|yields?)\b(?=[^\n]{0,80}\d)",

@@ -122,6 +122,9 @@ def test_an_answer_in_the_form_of_a_call_counts():
         ", which is what he pays for 3 tickets.",
         " dollars which she earns in 3 days.",
         ", the cost of 3 tickets.",
+        ", the amount he needs for 3 days.",
+        ", representing what he pays for 3 tickets.",
+        ", meaning he pays for 3 tickets.",
         ", representing the total cost for 3 days.",
     ],
 )
