@@ -37,7 +37,7 @@ def _record(name: str, row: ProblemRow, result: quorum.SolvedProblem) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("sets", nargs="+", choices=TEST_SETS)
-    parser.add_argument("--minutes", type=float, default=math.inf, help="after so many, start no more samples")
+    parser.add_argument("--minutes", type=float, default=math.inf, help="start no new samples after this time")
     args = parser.parse_args()
     deadline = time.monotonic() + 60 * args.minutes
     tasks = [task for name in args.sets for task in _missing(name)]
