@@ -1,31 +1,20 @@
 """The tables of `words-self-sampling-cpu`."""
 
 from collections.abc import Iterator
-from pathlib import Path
-from tempfile import TemporaryDirectory
 
-from lab.studies.words.record import Record, path_of, recorded
+from lab.studies.words.record import path_of, recorded
 from quorum.pipelines.sequential.comparison import accuracies
 from quorum.reranking.display.numbers import percent
 from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import gain
-from quorum.samples import Row, write_rows
 
 RUNS = ("mle", "self_sampling")
 METRICS = {"greedy": "Pass@1, greedy", "mean": "Mean@1", "maj1": "Maj1@50", "pass": "Pass@50"}
 
 
-def _tested(name: str) -> list[Record]:
-    """A run's samples of the problems that self-sampling was tested on."""
-    ids = {row["id"] for row in recorded("self_sampling")}
-    return [row for row in recorded(name) if row["id"] in ids]
-
-
 def objectives() -> Iterator[str]:
     """Self-sampling against the same steps on the references alone."""
-    with TemporaryDirectory() as folder:
-        write_rows(map(Row.model_validate, _tested("mle")), baseline := Path(folder, "mle.jsonl"))
-        mle, own = accuracies(baseline), accuracies(path_of("self_sampling"))
+    mle, own = (accuracies(path_of(name)) for name in RUNS)
     rows = [
         [title, *(percent(float(run[metric].mean())) for run in (mle, own)), gain(own[metric], mle[metric])]
         for metric, title in METRICS.items()
@@ -36,7 +25,7 @@ def objectives() -> Iterator[str]:
 def variety() -> Iterator[str]:
     """The number of different answers, with which Pass@50 rises even if they are guesses."""
     for name in RUNS:
-        rows = [row for row in _tested(name) if row["temperature"] > 0]
+        rows = [row for row in recorded(name) if row["temperature"] > 0]
         answers = {(row["id"], row["predicted_answer"]) for row in rows if row.get("predicted_answer") is not None}
         yield f"{name}: {len(answers) / len({row['id'] for row in rows}):.1f} different answers per problem."
 
