@@ -219,7 +219,7 @@ def _scores(run: EvaluatorRun, groups: Sequence[CandidateGroup]) -> Scores:
         reader = Reader(
             loaded.model, cost=cost, max_tokens=run.planner.max_tokens, tokens_per_batch=session.micro_tokens
         )
-        model = VerdictModel(reader, loaded.tokenizer, audit=run.verdict.audit)
+        model = VerdictModel(reader, loaded.tokenizer, audit=run.verdict.audit, prompt=run.verdict.prompt)
         return [model.scores(group.problem, _texts(group)) for group in groups]
 
 

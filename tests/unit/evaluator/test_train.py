@@ -233,6 +233,14 @@ def test_a_run_ends_with_its_gain(right_score: float, num_problems: int, expecte
     assert re.search(expected, conclusion(folder))
 
 
+@pytest.mark.parametrize("program_results", [False, True])
+def test_validation_scores_as_the_saved_model_does(make: Make, program_results: bool, tmp_path: Path) -> None:
+    model = train(make(program_results=program_results, run={"max_steps": 2}), tmp_path / "run")
+    scorer, rows = Scorer.from_pretrained(str(model)), list(read_rows([tmp_path / "run/evaluations/held-out.jsonl"]))
+    scores = [scorer.score(row.problem, [row.generation])[0] for row in rows]
+    assert scores == pytest.approx([row.reward_model_score for row in rows], abs=1e-5)
+
+
 def test_lora_and_bf16(make: Make, tmp_path: Path) -> None:
     run = {"max_steps": 2, "precision": "bf16", "gradient_checkpointing": True}
     model = train(make(lora={"rank": 2}, run=run), tmp_path / "run")
