@@ -16,7 +16,7 @@ self_sampling:
   sampling: {num_samples: 4, temperature: 0.8, max_tokens: 32}
   batch: {problems: 16}
   optimizer: {lr: 5.0e-4, warmup_steps: 10}
-  run: {epochs: 1, checkpoint_every: 20}
+  run: {epochs: 0.5, checkpoint_every: 20}
 samples: {problems: "words:train", num_samples: 8, temperature: 1.0, max_tokens: 32}
 validation_samples: {problems: "words:validation", num_samples: 16, temperature: 0.8, max_tokens: 32}
 evaluator:
