@@ -22,7 +22,7 @@ from torch.nn import functional
 from torch.utils.checkpoint import checkpoint
 
 from quorum.errors import InputError
-from quorum.models.pytorch.batches import logits_at
+from quorum.models.pytorch.batches import logits_at, needs_round_size
 from quorum.models.pytorch.token_trees import Cost, grow, nodes_at, reads_of, to_rows
 from quorum.training.examples import Examples, TokenBatch, collate, collate_packed
 
@@ -62,7 +62,7 @@ def token_logprobs(
     if output_layer not in _transforms:  # in every process's first call, so that all make the same passes
         _transforms[output_layer] = _find_transform(model, output_layer, index_U.device)
     transform = _transforms[output_layer]
-    if transform is None or _needs_round_size(output_layer, index_U):
+    if transform is None or _is_padded_chunk(output_layer, index_U):
         return _read(logits_at(model, output_layer, index_U, **inputs), where_K, token_K)
     kept: list[Tensor] = []
 
@@ -78,10 +78,9 @@ def token_logprobs(
     return kept[0] + zeros.sum()  # DeepSpeed's backward pass starts from hooks on the model's own output
 
 
-def _needs_round_size(layer: Any, index_U: Tensor) -> bool:
-    """Whether to pad one chunk, as `logits_at` does: in bf16, a CPU compiles a kernel for every new size."""
-    is_bf16 = torch.is_autocast_enabled("cpu") or layer.weight.dtype == torch.bfloat16
-    return bool(index_U.is_cpu and is_bf16 and len(index_U) * layer.out_features <= LOGITS_PER_CHUNK)
+def _is_padded_chunk(layer: Any, index_U: Tensor) -> bool:
+    """Whether there is only one chunk, which is faster with the padding of `logits_at`."""
+    return needs_round_size(layer, index_U.device) and len(index_U) * layer.out_features <= LOGITS_PER_CHUNK
 
 
 def _chunked(layer: Any, transform: LogitsTransform, hidden_UD: Tensor, where_K: Tensor, token_K: Tensor) -> Tensor:

@@ -3,10 +3,11 @@
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
-POSITIONS = 256  # the output layer sees a multiple of this many positions
+POSITIONS = 256  # in bf16 on a CPU, the output layer sees a multiple of this many positions
 
 
 def round_up(size: int, multiple: int) -> int:
@@ -31,6 +32,11 @@ def split_padded(examples: Sequence[int], lengths: Sequence[int], *, tokens: int
         yield batch
 
 
+def needs_round_size(layer: Any, device: torch.device) -> bool:
+    """Whether padding a layer's input saves time: in bf16, a CPU compiles a kernel for every new size."""
+    return device.type == "cpu" and (torch.is_autocast_enabled("cpu") or layer.weight.dtype == torch.bfloat16)
+
+
 def logits_at(model: nn.Module, output_layer: nn.Module, index_N: Tensor, **inputs: Any) -> Tensor:
     """Run a model and compute logits at N positions, [N, V] for a vocabulary of V tokens.
 
@@ -44,7 +50,8 @@ def logits_at(model: nn.Module, output_layer: nn.Module, index_N: Tensor, **inpu
         index_N: flat positions, row * width + column.
         inputs: arguments of the model's forward pass.
     """
-    padded_index = functional.pad(index_N, (0, round_up(len(index_N), POSITIONS) - len(index_N)))
+    multiple = POSITIONS if needs_round_size(output_layer, index_N.device) else 1
+    padded_index = functional.pad(index_N, (0, round_up(len(index_N), multiple) - len(index_N)))
 
     def select(layer: nn.Module, arguments: tuple[Any, ...]) -> tuple[Tensor]:
         hidden_BTD: Tensor = arguments[0]

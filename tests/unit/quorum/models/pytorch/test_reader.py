@@ -112,3 +112,13 @@ def test_solutions_longer_than_the_context_get_no_score() -> None:
     assert found[0] == found[2] is not None
     assert VerdictModel(Reader(model, max_tokens=5), tokenizer).logprobs(GROUP.problem, ["#### 7"]) == [None]
     assert VerdictModel(Reader(model), tokenizer).logprobs(GROUP.problem, []) == []
+
+
+@pytest.mark.parametrize(("dtype", "num_positions"), [(torch.float32, 2), (torch.bfloat16, 256)])
+def test_the_output_layer_computes_padding_only_in_bf16(dtype: torch.dtype, num_positions: int) -> None:
+    tokenizer, sizes = tiny_tokenizer(), []
+    model = tiny_model("llama", tokenizer).to(dtype)
+    verdicts = VerdictModel(Reader(model), tokenizer)
+    model.get_output_embeddings().register_forward_hook(lambda layer, inputs, logits: sizes.append(len(logits)))
+    verdicts.logprobs(GROUP.problem, ["#### 7", "#### 8"])
+    assert sizes == [num_positions]
