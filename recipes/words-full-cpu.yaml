@@ -9,7 +9,7 @@ generator:
   validation: {path: "words:validation", every: 170, max_tokens: 32}
   batch: {tokens: 512}
   optimizer: {lr: 1.0e-3, schedule: linear, warmup_steps: 10}
-  run: {epochs: 2, checkpoint_every: 50}
+  run: {epochs: 4, checkpoint_every: 50}
 self_sampling:
   lora: {rank: 32, alpha: 32}
   data: {path: "words:train"}
