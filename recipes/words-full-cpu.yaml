@@ -1,6 +1,6 @@
 # The whole method on two cores of a CPU: SSFT, self-sampling, a calibrated evaluator, and the generator again.
 #   quorum train sequential --config words-full-cpu -o runs/words
-# Its settings follow words-sequential-cpu and words-self-sampling-cpu. Its gain has not been measured.
+# Validation problems chose SSFT's epochs, and the temperatures of `samples` and `test` (lab/studies/words/tuning.py).
 # Most of the problems are ASDiv's, whose licence excludes commercial use.
 generator:
   model: {from: HuggingFaceTB/SmolLM2-135M}
@@ -33,7 +33,7 @@ again:
 test:
   problems: "words:test"
   num_samples: 16
-  temperature: 0.8
+  temperature: 1.3
   max_tokens: 32
   prompt: solution  # also tests the base model,
   examples: "words:train[21:25]"  # which sees an example of each operation

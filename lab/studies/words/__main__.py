@@ -1,9 +1,10 @@
-"""Print the tables of the recipes for a CPU from their recorded test samples.
+"""Print the tables of the recipes for a CPU from their recorded samples.
 
 python -m lab.studies.words
 """
 
-from lab.studies.words import rest_em, self_sampling, sequential
+from lab.studies.words import rest_em, self_sampling, sequential, tuning
 
 if __name__ == "__main__":
-    print("\n\n".join("\n".join(table()) for table in (*sequential.TABLES, *rest_em.TABLES, *self_sampling.TABLES)))
+    tables = (*sequential.TABLES, *tuning.TABLES, *rest_em.TABLES, *self_sampling.TABLES)
+    print("\n\n".join("\n".join(table()) for table in tables))

@@ -50,8 +50,8 @@ def scores() -> Iterator[str]:
         "margin": lambda row: row["reward_model_score"],
         "cross-entropy": lambda row: other.get((row["id"], row["sample"]), 0.5),
         "token probability": lambda row: row.get("mean_token_prob"),
-        "whole numbers": _is_count,
-        "margin and whole numbers": lambda row: _is_count(row) * row["reward_model_score"],
+        "whole numbers": whole_number_score,
+        "margin and whole numbers": lambda row: whole_number_score(row) * row["reward_model_score"],
     }
     rows, columns = recorded(SCORES), []
     for score in kinds.values():
@@ -65,7 +65,7 @@ def scores() -> Iterator[str]:
     yield from str(Table(["", *kinds], list(zip(names, *columns, strict=True)))).splitlines()
 
 
-def _is_count(row: Record) -> float:
+def whole_number_score(row: Record) -> float:
     """1 unless the answer is negative or a fraction, as few right ones are."""
     return 1.0 if is_count(row.get("predicted_answer")) else 0.001
 

@@ -7,9 +7,12 @@ from pathlib import Path
 
 import pytest
 
+from lab.studies.words import tuning
 from quorum.cli import main
+from quorum.config import load_recipe
 from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.prompts import DEFAULT_VERDICT, PROGRAM_VERDICT, VerdictPrompt
+from quorum.pipelines.sequential.recipe import SequentialRecipe
 from tests.end_to_end import test_train_self_training as rounds
 from tests.end_to_end import test_train_sequential as sequence
 from tests.end_to_end.test_train_self_training import folder  # noqa: F401
@@ -45,6 +48,20 @@ def test_the_chain_ends_with_its_gains_and_a_command_that_gives_probabilities(ch
     assert json.loads(capsys.readouterr().out)["confidence_kind"] == "calibrated"
     assert main(chain) == 0
     assert ": running" not in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_tuning_samples_no_test_problem_and_the_run_reuses_its_stages(chain, capsys, monkeypatch):
+    monkeypatch.setattr(tuning, "DATA", Path("tuning.jsonl"))
+    changes = [word.removeprefix("--set=") for word in chain if word.startswith("--set=")]
+    trial = tuning.measure(load_recipe(SequentialRecipe, Path("recipe.yaml"), changes), Path("out"))
+    assert {len(values) for values in trial.correct.values()} == {24}
+    assert not list(Path("out/stages").glob("test-*"))
+    tuning.record(trial)
+    tuning.record(trial)
+    assert tuning.recorded() == [trial]
+    assert main(chain) == 0
+    assert "calibration: reused" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
