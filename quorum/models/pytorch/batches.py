@@ -32,9 +32,10 @@ def split_padded(examples: Sequence[int], lengths: Sequence[int], *, tokens: int
         yield batch
 
 
-def needs_round_size(layer: Any, device: torch.device) -> bool:
+def needs_round_size(layer: nn.Module, device: torch.device) -> bool:
     """Whether padding a layer's input saves time: in bf16, a CPU compiles a kernel for every new size."""
-    return device.type == "cpu" and (torch.is_autocast_enabled("cpu") or layer.weight.dtype == torch.bfloat16)
+    is_bf16 = torch.is_autocast_enabled("cpu") or any(weight.dtype == torch.bfloat16 for weight in layer.parameters())
+    return device.type == "cpu" and is_bf16
 
 
 def logits_at(model: nn.Module, output_layer: nn.Module, index_N: Tensor, **inputs: Any) -> Tensor:
