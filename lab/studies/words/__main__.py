@@ -3,8 +3,8 @@
 python -m lab.studies.words
 """
 
-from lab.studies.words import rest_em, self_sampling, sequential, tuning
+from lab.studies.words import full, rest_em, self_sampling, sequential, tuning
 
 if __name__ == "__main__":
-    tables = (*sequential.TABLES, *tuning.TABLES, *rest_em.TABLES, *self_sampling.TABLES)
+    tables = (*sequential.TABLES, *full.TABLES, *tuning.TABLES, *rest_em.TABLES, *self_sampling.TABLES)
     print("\n\n".join("\n".join(table()) for table in tables))

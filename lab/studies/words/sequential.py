@@ -13,6 +13,7 @@ from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import gain
 from quorum.reranking.report.scores import score_quality
 from quorum.reranking.strategies import DEFAULT_K
+from quorum.types import FloatArray
 
 STRATEGIES = ("rr.all", "rr.majk", "w.rr", "w.rr.majk", "maj1.topn")
 
@@ -50,8 +51,8 @@ def scores() -> Iterator[str]:
         "margin": lambda row: row["reward_model_score"],
         "cross-entropy": lambda row: other.get((row["id"], row["sample"]), 0.5),
         "token probability": lambda row: row.get("mean_token_prob"),
-        "whole numbers": whole_number_score,
-        "margin and whole numbers": lambda row: whole_number_score(row) * row["reward_model_score"],
+        "whole numbers": _is_count,
+        "margin and whole numbers": lambda row: _is_count(row) * row["reward_model_score"],
     }
     rows, columns = recorded(SCORES), []
     for score in kinds.values():
@@ -65,7 +66,12 @@ def scores() -> Iterator[str]:
     yield from str(Table(["", *kinds], list(zip(names, *columns, strict=True)))).splitlines()
 
 
-def whole_number_score(row: Record) -> float:
+def by_whole_numbers(rows: list[Record]) -> FloatArray:
+    """For each problem, the accuracy of a vote that rejects negative and fractional answers."""
+    return accuracies([row | {"reward_model_score": _is_count(row)} for row in rows])["w.rr"]
+
+
+def _is_count(row: Record) -> float:
     """1 unless the answer is negative or a fraction, as few right ones are."""
     return 1.0 if is_count(row.get("predicted_answer")) else 0.001
 

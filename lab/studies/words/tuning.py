@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from lab.studies.words.sequential import whole_number_score
+from lab.studies.words.sequential import by_whole_numbers
 from quorum.config import load_recipe
 from quorum.evaluator.calibration import calibration_of
 from quorum.models.model_folder import read_card
@@ -65,8 +65,8 @@ def measure(recipe: SequentialRecipe, folder: Path) -> Trial:
     assert calibration is not None
     rows = [row.model_dump(exclude_unset=True) for row in read_rows([done[f"{CALIBRATION}-scores"].output])]
     served = accuracies([row | {"reward_model_score": calibration.scores(row["reward_model_score"])} for row in rows])
-    by_rule = accuracies([row | {"reward_model_score": whole_number_score(row)} for row in rows])
-    correct = {"any": served["pass"], "vote": served["maj1"], "whole numbers": by_rule["w.rr"], SERVED: served["w.rr"]}
+    by_rule = by_whole_numbers(rows)
+    correct = {"any": served["pass"], "vote": served["maj1"], "whole numbers": by_rule, SERVED: served["w.rr"]}
     settings = {name: attrgetter(name)(recipe) for name in TUNED}
     return Trial(settings, {name: values.round(4).tolist() for name, values in correct.items()})
 
