@@ -16,7 +16,7 @@ SEEDS = (0,)
 
 
 def served() -> Iterator[str]:
-    """The answer that is served against simpler choices, on the test and on parts of it."""
+    """Compare the weighted vote with simpler methods, on the test and on parts of it."""
     table = []
     for seed in SEEDS:
         rows = recorded(f"full_{seed}")
