@@ -39,6 +39,7 @@ TUNED = (
     "samples.num_samples",
     "samples.temperature",
     "evaluator.data.max_candidates",
+    "evaluator.loss.listwise",
     "evaluator.run.epochs",
     "test.temperature",
 )
