@@ -1,8 +1,7 @@
 # The whole method on two cores of a CPU: SSFT, self-sampling, a calibrated evaluator, and the generator again.
 #   quorum train sequential --config words-full-cpu -o runs/words
 # The epochs of SSFT and the temperatures of `samples` and `test` were tuned on validation problems.
-# With seed 0, the weighted vote is right on 42.8% of the test problems, 4.1 points above the majority vote. Rejecting
-# negative and fractional answers gains as much (python -m lab.studies.words).
+# docs/results.md has what each stage gains.
 # Most of the problems are ASDiv's, whose licence excludes commercial use.
 generator:
   model: {from: HuggingFaceTB/SmolLM2-135M}

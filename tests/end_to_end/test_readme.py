@@ -20,7 +20,7 @@ from pathlib import Path
 import httpx2 as httpx
 import pytest
 
-from lab.studies.words.sequential import stages
+from lab.studies.words.full import stages
 from tests.chat_server import ChatServer, serving
 from tests.conditions import needs_bubblewrap
 from tests.end_to_end.test_examples import ROOT, SERVER, blocks, run_program, run_python
@@ -38,11 +38,15 @@ SHORT = [
     "generator.batch.tokens=256",
     "generator.optimizer.warmup_steps=0",
     "generator.validation=null",
+    "self_sampling.data.limit=4",
+    "self_sampling.run={max_steps: 1}",
     "samples.limit=24",
+    "validation_samples.limit=20",
     "evaluator.run={max_steps: 1}",
     "evaluator.validation=null",
     "again.max_steps=1",
     "test.limit=2",
+    "test.temperature=0.8",
 ]
 
 
@@ -103,7 +107,7 @@ def test_the_readme_runs_from_top_to_bottom(tmp_path, tmp_path_factory, monkeypa
     monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}")
     monkeypatch.setenv("HF_DATASETS_CACHE", str(hub / "datasets"))
     with contextlib.chdir(hub):  # fills the cache from the sets in this folder
-        run("quorum", "train", "sequential", "--config=words-sequential-cpu", f"--set={SHORT[0]}", "--dry-run")
+        run("quorum", "train", "sequential", "--config=words-full-cpu", f"--set={SHORT[0]}", "--dry-run")
     (tmp_path / "venv").symlink_to(sys.prefix)
     run("git", "clone", ROOT.as_uri(), str(tmp_path / "quorum"))
     monkeypatch.chdir(tmp_path / "quorum")
@@ -119,7 +123,9 @@ def test_the_readme_runs_from_top_to_bottom(tmp_path, tmp_path_factory, monkeypa
             else:
                 for command in re.split(r"\n| && ", source.strip().replace("\\\n", "")):
                     reader.type(command)
-    assert "base model, greedy" in Path("runs/words/comparison.md").read_text()
+    comparison = Path("runs/words/comparison.md").read_text()
+    assert "base model, greedy" in comparison
+    assert "self-sampling, greedy" in comparison
 
 
 def test_the_table_that_it_links_to_is_that_of_the_recorded_run():

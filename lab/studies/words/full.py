@@ -1,39 +1,63 @@
-"""The table of `words-full-cpu`. To record a run with seed 0:
+"""The tables of `words-full-cpu`. Record each of `TESTED` like this, here for seed 0:
 
-python -m lab.studies.words.record full_0 runs/words/stages/test-scores-*/scores.jsonl
+python -m lab.studies.words.record full_0_scores runs/words/stages/test-scores-*/scores.jsonl
 """
 
 from collections.abc import Iterator
+from statistics import fmean
 
-from lab.studies.words.record import SUBSETS, recorded
+from lab.studies.words.record import SUBSETS, path_of, recorded
 from lab.studies.words.sequential import by_whole_numbers
-from quorum.pipelines.sequential.comparison import accuracies
+from quorum.pipelines.sequential.comparison import BASE, CONTROL, SCORES, SELF_SAMPLING, accuracies, stage_table
+from quorum.pipelines.sequential.recipe import GENERATOR
 from quorum.reranking.display.numbers import percent
 from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import gain
 
 SEEDS = (0,)
+TESTED = (GENERATOR, SELF_SAMPLING, CONTROL, SCORES)
+
+
+def _records(seed: int) -> dict[str, str]:
+    """The name of each stage's record. The base model's greedy answers depend on no seed."""
+    return {BASE: BASE} | {stage: f"full_{seed}_{stage.replace('-', '_')}" for stage in TESTED}
+
+
+def stages() -> Iterator[str]:
+    """The table that each run ends with."""
+    for seed in SEEDS:
+        yield from str(stage_table({stage: path_of(name) for stage, name in _records(seed).items()})).splitlines()
+
+
+def baselines() -> Iterator[str]:
+    """Whether the base model fails only because of the format, and what a rule gets right."""
+    rows = [row for row in recorded(BASE) if row["temperature"] == 0]
+    answered = fmean(row.get("predicted_answer") is not None for row in rows)
+    yield f"{answered:.0%} of the base model's greedy programs give an answer."
+    yield f"The difference of the last two numbers is right on {fmean(row['is_difference'] for row in rows):.1%}."
 
 
 def served() -> Iterator[str]:
-    """Compare the weighted vote with simpler methods, on the test and on parts of it."""
+    """What SSFT gains, and the weighted vote beside simpler methods, on the test and on parts of it."""
     table = []
     for seed in SEEDS:
-        rows = recorded(f"full_{seed}")
-        parts = {"all": rows} | {name: list(filter(is_chosen, rows)) for name, is_chosen in SUBSETS.items()}
-        for name, part in parts.items():
-            own = accuracies(part)
+        rows = [recorded(_records(seed)[stage]) for stage in (BASE, GENERATOR, SCORES)]
+        for name, is_chosen in {"all": None, **SUBSETS}.items():
+            parts = [list(filter(is_chosen, own)) for own in rows]
+            base, first, last = map(accuracies, parts)
+            by_rule = by_whole_numbers(parts[-1])
             table.append(
                 {
                     "seed": str(seed),
-                    "problems": name,
-                    "greedy": percent(float(own["greedy"].mean())),
-                    "weighted vote": percent(float(own["w.rr"].mean())),
-                    "over the vote": gain(own["w.rr"], own["maj1"]),
-                    "over whole numbers": gain(own["w.rr"], by_whole_numbers(part)),
+                    "problems": f"{name} ({len(by_rule):,})",
+                    "SSFT": gain(first["greedy"], base["greedy"]),
+                    "weighted vote": percent(float(last["w.rr"].mean())),
+                    "over the vote": gain(last["w.rr"], last["maj1"]),
+                    "over whole numbers": gain(last["w.rr"], by_rule),
+                    "whole numbers over the vote": gain(by_rule, last["maj1"]),
                 }
             )
     yield from str(Table.of(table)).splitlines()
 
 
-TABLES = (served,)
+TABLES = (stages, baselines, served)

@@ -1,6 +1,6 @@
 """Record the test samples of a run.
 
-    python -m lab.studies.words.record generator runs/words/stages/test-generator-*/samples.jsonl
+    python -m lab.studies.words.record base runs/words/stages/test-base-*/samples.jsonl
     python -m lab.studies.words.record buffers runs/self-sampling/buffers.jsonl
 
 The records leave out the texts of the problems, because ASDiv has a stricter licence than Quorum.

@@ -1,13 +1,11 @@
-"""The tables of `words-sequential-cpu`."""
+"""Both losses and simpler scores, on the test samples of `words-sequential-cpu`."""
 
 from collections.abc import Callable, Iterator
-from statistics import fmean
 
 from lab.studies.results import is_count
-from lab.studies.words.record import SUBSETS, Record, path_of, recorded
+from lab.studies.words.record import Record, recorded
 from quorum.api.sample_data import grade_samples
-from quorum.pipelines.sequential.comparison import BASE, CONTROL, SCORES, accuracies, stage_table
-from quorum.pipelines.sequential.recipe import GENERATOR
+from quorum.pipelines.sequential.comparison import SCORES, accuracies
 from quorum.reranking.display.names import stem
 from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import gain
@@ -16,29 +14,6 @@ from quorum.reranking.strategies import DEFAULT_K
 from quorum.types import FloatArray
 
 STRATEGIES = ("rr.all", "rr.majk", "w.rr", "w.rr.majk", "maj1.topn")
-
-
-def stages() -> Iterator[str]:
-    """The table that the run ends with."""
-    yield from str(stage_table({name: path_of(name) for name in (BASE, GENERATOR, CONTROL, SCORES)})).splitlines()
-
-
-def baselines() -> Iterator[str]:
-    """Whether the base model fails only because of the format, and what a rule gets right."""
-    rows = [row for row in recorded(BASE) if row["temperature"] == 0]
-    answered = fmean(row.get("predicted_answer") is not None for row in rows)
-    yield f"{answered:.0%} of the base model's greedy programs give an answer."
-    yield f"The difference of the last two numbers is right on {fmean(row['is_difference'] for row in rows):.1%}."
-
-
-def subsets() -> Iterator[str]:
-    """The gains on parts of the test."""
-    rows, table = list(map(recorded, (BASE, GENERATOR, SCORES))), []
-    for name, is_chosen in SUBSETS.items():
-        base, first, last = (accuracies(list(filter(is_chosen, own))) for own in rows)
-        pairs = ((first["greedy"], base["greedy"]), (last["maj1"], last["mean"]), (last["w.rr"], last["maj1"]))
-        table.append([name, f"{len(base['greedy']):,}", *(gain(*pair) for pair in pairs)])
-    yield from str(Table(["problems", "number", "SSFT", "majority vote", "weighted vote"], table)).splitlines()
 
 
 def scores() -> Iterator[str]:
@@ -76,4 +51,4 @@ def _is_count(row: Record) -> float:
     return 1.0 if is_count(row.get("predicted_answer")) else 0.001
 
 
-TABLES = (stages, baselines, subsets, scores)
+TABLES = (scores,)
