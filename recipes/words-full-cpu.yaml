@@ -1,6 +1,6 @@
 # The whole method on two cores of a CPU: SSFT, self-sampling, a calibrated evaluator, and the generator again.
 #   quorum train sequential --config words-full-cpu -o runs/words
-# The epochs of SSFT and the temperatures of `samples` and `test` were tuned on validation problems.
+# The epochs of SSFT, the temperatures, and the evaluator's data and loss were tuned on validation problems.
 # docs/results.md has what each stage gains.
 # Most of the problems are ASDiv's, whose licence excludes commercial use.
 generator:
@@ -18,12 +18,12 @@ self_sampling:
   batch: {problems: 16}
   optimizer: {lr: 5.0e-4, warmup_steps: 10}
   run: {epochs: 0.5, checkpoint_every: 20}
-samples: {problems: "words:train", num_samples: 8, temperature: 1.0, max_tokens: 32}
+samples: {problems: "words:train", num_samples: 32, temperature: 1.0, max_tokens: 32}
 validation_samples: {problems: "words:validation", num_samples: 16, temperature: 0.8, max_tokens: 32}
 evaluator:
   lora: {rank: 32, alpha: 32}
-  data: {max_candidates: 4}
-  loss: {margin: 1.0}  # or {cross_entropy: 1.0}
+  data: {max_candidates: 6}
+  loss: {margin: 1.0, listwise: 1.0}  # margin alone stalls while all scores are near 1
   validation: {every: null}
   batch: {tokens: 512}
   optimizer: {lr: 5.0e-4, schedule: linear, warmup_steps: 10}

@@ -41,6 +41,7 @@ SHORT = [
     "self_sampling.data.limit=4",
     "self_sampling.run={max_steps: 1}",
     "samples.limit=24",
+    "samples.num_samples=8",
     "validation_samples.limit=20",
     "evaluator.run={max_steps: 1}",
     "evaluator.validation=null",
