@@ -27,10 +27,9 @@ def test_a_trainer_reads_it(path: Path) -> None:
 
 
 def test_the_comparisons_of_the_paper_are_changes_to_a_recipe() -> None:
-    """docs/training.md lists them."""
-    page = (ROOT / "docs" / "training.md").read_text()
-    lines = re.findall(r"^\| .* \| `(--set .*)` \|$", page, re.MULTILINE)
+    recipe = ROOT / "recipes" / "self-training.yaml"
+    lines = re.findall(r"^# .*  (--set .*)$", recipe.read_text(), re.MULTILINE)
     assert len(lines) == 5
     for line in lines:
         changes = [word for word in line.split() if word != "--set"]
-        assert load_recipe(SelfTrainingRecipe, ROOT / "recipes" / "self-training.yaml", changes).rounds <= 3
+        assert load_recipe(SelfTrainingRecipe, recipe, changes).rounds <= 3
