@@ -1,6 +1,11 @@
-"""The tables of `words-full-cpu`. Record each of `TESTED` like this, here for seed 0:
+r"""The tables of `words-full-cpu`. Record each of `TESTED` like this, here for seed 0:
 
 python -m lab.studies.words.record full_0_scores runs/words/stages/test-scores-*/scores.jsonl
+
+Seed 0 is the recipe as it is. Seed 1 adds one to each of its seeds; in Bash:
+
+quorum train sequential --config words-full-cpu -o runs/words-1 --set=again.seed=2 \
+  --set={generator,self_sampling,samples,validation_samples,evaluator,test}.seed=1
 """
 
 from collections.abc import Iterator
@@ -14,7 +19,7 @@ from quorum.reranking.display.numbers import percent
 from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import gain
 
-SEEDS = (0,)
+SEEDS = (0, 1)
 TESTED = (GENERATOR, SELF_SAMPLING, CONTROL, SCORES)
 
 
@@ -24,9 +29,15 @@ def _records(seed: int) -> dict[str, str]:
 
 
 def stages() -> Iterator[str]:
-    """The table that each run ends with."""
+    """The tables that the runs end with, side by side. Each gain is over the row above."""
+    rows: dict[str, list[str]] = {}
+    head = ["stage"]
     for seed in SEEDS:
-        yield from str(stage_table({stage: path_of(name) for stage, name in _records(seed).items()})).splitlines()
+        head += [f"seed {seed}, %", "gain"]
+        files = {stage: path_of(name) for stage, name in _records(seed).items()}
+        for stage, correct, gained, _ in stage_table(files).rows:
+            rows.setdefault(stage, [stage]).extend([correct, gained])
+    yield from str(Table(head, list(rows.values()))).splitlines()
 
 
 def baselines() -> Iterator[str]:
