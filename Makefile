@@ -40,6 +40,7 @@ results: $(STAMP)  ## download public samples, and print the tables about them i
 	$(VENV)/bin/python -m lab.studies.race savings
 	$(VENV)/bin/python -m lab.studies.results
 	$(VENV)/bin/python -m lab.studies.words
+	$(VENV)/bin/python -m lab.studies.overfitting
 
 clean:
 	rm -rf $(VENV) demo-report
