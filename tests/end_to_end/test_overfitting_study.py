@@ -44,8 +44,10 @@ def test_gains_are_over_mle_at_its_best_temperature():
         ("mle", 2, 1.1): [1, 1, 0, 0],
         ("fully", 1, 0.8): [1, 0, 0, 0],
         ("fully", 2, 0.8): [2, 1, 0, 0],
+        ("fully", 2, 1.1): [1, 0, 0, 0],
         ("partially", 1, 0.8): [1, 1, 1, 1],
         ("partially", 2, 0.8): [1, 1, 1, 0],
+        ("partially", 2, 1.1): [1, 1, 1, 1],
     }
     points = [Point(*key, 2, correct) for key, correct in counts.items()]
     cells = [[cell.strip() for cell in line.split("|")[1:-1]] for line in str(table(points)).splitlines()[2:]]
@@ -54,6 +56,7 @@ def test_gains_are_over_mle_at_its_best_temperature():
         ("last", "2", "1.1", "50.0", ""),
         ("last", "2", "0.8", "50.0", "+0.0"),
         ("last", "2", "0.8", "75.0", "+25.0"),
+        ("last", "2", "1.1", "100.0", "+50.0"),
         ("best", "1", "0.8", "75.0", ""),
         ("best", "2", "0.8", "50.0", "-25.0"),
         ("best", "1", "0.8", "100.0", "+25.0"),

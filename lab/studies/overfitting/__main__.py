@@ -2,7 +2,7 @@
 
     python -m lab.studies.overfitting docs/images/overfitting.svg
 
-The test problems choose each run's best checkpoint, and the temperature of `mle`.
+The test problems choose each run's best checkpoint and best temperature.
 """
 
 import argparse
@@ -25,13 +25,13 @@ def curve(points: Sequence[Point], run: str) -> list[Point]:
 
 
 def table(points: Sequence[Point]) -> Table:
-    """Each gain is over `mle` at its best temperature."""
+    """Each run at the shared temperature, and at a better one if any. Gains are over `mle` at its best temperature."""
     last, rows = max(point.step for point in points), []
     for name, chosen in (("last", [point for point in points if point.step == last]), ("best", points)):
-        baseline = _best([point for point in chosen if point.run == MLE and point.temperature > 0])
-        shown = [_best(curve(chosen, run)) for run in TITLES if curve(chosen, run)]
+        baseline = _peaks(chosen, MLE)[-1]
+        shown = [point for run in TITLES if curve(chosen, run) for point in _peaks(chosen, run)]
         k = baseline.num_samples
-        for point in shown if baseline in shown else (shown[0], baseline, *shown[1:]):
+        for point in shown:
             rows.append(
                 {
                     "checkpoint": name,
@@ -44,6 +44,12 @@ def table(points: Sequence[Point]) -> Table:
                 }
             )
     return Table.of(rows)
+
+
+def _peaks(points: Sequence[Point], run: str) -> list[Point]:
+    shared = _best(curve(points, run))
+    best = _best([shared, *(point for point in points if point.run == run and point.temperature > 0)])
+    return [shared] if best is shared else [shared, best]
 
 
 def _best(points: Sequence[Point]) -> Point:

@@ -7,6 +7,7 @@ import argparse
 import json
 import re
 from collections.abc import Iterable, Iterator
+from functools import partial
 from itertools import groupby
 from pathlib import Path
 from typing import NamedTuple
@@ -14,7 +15,7 @@ from typing import NamedTuple
 import numpy as np
 
 from quorum.config import load_recipe
-from quorum.generator.self_sampling.evaluation import evaluate
+from quorum.generator.self_sampling.evaluation import evaluate, evaluate_in_parts
 from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
 from quorum.generator.self_sampling.train import prepare, train
 from quorum.metrics import pass_at_k
@@ -26,7 +27,7 @@ from quorum.pipelines.model_stages import SamplesSection
 from quorum.problems import ProblemRow, read_problems
 from quorum.problems.named import with_problem_files
 from quorum.samples import Row, read_rows, write_rows
-from quorum.samples.write import atomic_file, write_lines
+from quorum.samples.write import atomic_file, remove_folder, write_lines
 from quorum.training.run_folder import RunFolder, open_run
 from quorum.training.session import export_weights, load_checkpoint
 from quorum.types import FloatArray
@@ -34,7 +35,7 @@ from quorum.types import FloatArray
 RECIPE, DATA = Path(__file__).with_name("recipe.yaml"), Path(__file__).with_name("counts.jsonl")
 MLE = "mle"
 RUNS = {MLE: "objective=mle", "fully": "partial=false", "partially": "partial=true"}
-TEMPERATURES = (1.1, 1.4, 1.7, 2.0, 2.5)  # that `mle` tries in turn, until Pass@50 falls
+TEMPERATURES = (1.1, 1.4, 1.7, 2.0, 2.5)  # tried in turn, until Pass@50 falls
 
 
 class Point(NamedTuple):
@@ -107,8 +108,12 @@ def _hotter(point: Point, model: Path, recipe: SelfSamplingRecipe, folder: Path)
         path = folder / f"step-{point.step}-at-{temperature}.jsonl.gz"
         if not path.exists():
             section = recipe.evaluation.model_copy(update={"temperature": temperature})
-            write_rows(evaluate(engine, problems, section, prompt, kind=recipe.solutions, name=MLE)[1], path)
-        *_, hotter = points_of(MLE, path)
+            sample = partial(evaluate, engine, section=section, prompt=prompt, kind=recipe.solutions, name=point.run)
+            parts = path.with_suffix(".parts")
+            results = evaluate_in_parts(sample, problems, folder=parts)
+            write_rows((Row.model_validate_json(line) for *_, lines in results for line in lines), path)
+            remove_folder(parts)
+        *_, hotter = points_of(point.run, path)
         yield hotter
         if hotter.coverage < point.coverage:
             return
@@ -116,14 +121,14 @@ def _hotter(point: Point, model: Path, recipe: SelfSamplingRecipe, folder: Path)
 
 
 def measure(run: str, recipe: SelfSamplingRecipe, folder: RunFolder) -> list[Point]:
+    """The run's curve, and higher temperatures for its last checkpoint. `mle` also gets them for its best one."""
     train(recipe, folder.path)
     points = [point for path in sorted(folder.evaluations.iterdir()) for point in points_of(run, path)]
-    if run == MLE:
-        sampled = [point for point in points if point.temperature > 0]
-        best, last = max(sampled, key=lambda point: point.coverage), sampled[-1]
-        points += _hotter(last, _last_model(recipe, folder), recipe, folder.path)
-        if best is not last:
-            points += _hotter(best, folder.model, recipe, folder.path)
+    sampled = [point for point in points if point.temperature > 0]
+    best, last = max(sampled, key=lambda point: point.coverage), sampled[-1]
+    points += _hotter(last, _last_model(recipe, folder), recipe, folder.path)
+    if run == MLE and best is not last:
+        points += _hotter(best, folder.model, recipe, folder.path)
     return points
 
 
