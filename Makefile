@@ -41,6 +41,7 @@ results: $(STAMP)  ## download public samples, and print the tables about them i
 	$(VENV)/bin/python -m lab.studies.results
 	$(VENV)/bin/python -m lab.studies.words
 	$(VENV)/bin/python -m lab.studies.overfitting
+	$(VENV)/bin/python -m lab.studies.overfitting.guessing
 
 clean:
 	rm -rf $(VENV) demo-report

@@ -7,6 +7,7 @@ import pytest
 
 from lab.studies.overfitting import record
 from lab.studies.overfitting.__main__ import drawing, table
+from lab.studies.overfitting.guessing import chance
 from lab.studies.overfitting.record import Point
 from quorum.config import check_recipe
 from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
@@ -62,3 +63,11 @@ def test_gains_are_over_mle_at_its_best_temperature():
         ("best", "1", "0.8", "100.0", "+25.0"),
     ]
     assert "Pass@2" in "".join(ElementTree.fromstring(drawing(points)).itertext())
+
+
+@pytest.mark.parametrize(
+    ("problem", "expected", "right"),
+    [("Add 100, 7 and 2.5.", 109.5, 6), ("Take 7 and 3 from 100.", 90, 2), ("0, 0 and 0", 1, 0), ("3 and 4", 7, 0)],
+)
+def test_a_guess_is_one_of_six_orders_with_sixteen_pairs_of_operations(problem, expected, right):
+    assert chance(problem, expected) == pytest.approx(right / 96)

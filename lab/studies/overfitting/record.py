@@ -73,7 +73,7 @@ def _temperature(row: Row) -> float:
     return float(row.model_dump()["temperature"])
 
 
-def _with_several_steps(recipe: SelfSamplingRecipe, folder: Path) -> SelfSamplingRecipe:
+def with_several_steps(recipe: SelfSamplingRecipe, folder: Path) -> SelfSamplingRecipe:
     """Keep only the problems with several operations. SVAMP has no programs, so its equations decide."""
     recipe = with_problem_files(recipe)
     assert recipe.evaluation is not None
@@ -141,7 +141,7 @@ def _write(path: Path, lines: Iterable[str]) -> None:
 def record(runs: Iterable[str], folder: Path) -> None:
     """Measure some runs, and replace their recorded points."""
     for run in runs:
-        recipe = _with_several_steps(load_recipe(SelfSamplingRecipe, RECIPE, [RUNS[run]]), folder)
+        recipe = with_several_steps(load_recipe(SelfSamplingRecipe, RECIPE, [RUNS[run]]), folder)
         points = measure(run, recipe, RunFolder(folder / run))
         others = [point for point in recorded() if point.run != run] if DATA.exists() else []
         _write(DATA, (json.dumps(point._asdict(), separators=(",", ":")) for point in (*others, *points)))
