@@ -41,8 +41,9 @@ def main() -> None:
     folder = os.environ.get("QUORUM_TEST_DATA")
     shipped = {"demo samples": column(Path(str(DEMO_SAMPLES)), "generation")}
     print(f"{'texts':34}{'number':>8}{'characters':>12}{'Quorum, us':>12}{'regex, us':>11}{'agree':>8}")
-    for name, texts in (load(Path(folder)) if folder else shipped).items():
-        bench(name, texts)
+    sets = load(Path(folder)) if folder else shipped
+    ours, theirs = zip(*(bench(name, texts) for name, texts in sets.items()), strict=True)
+    print_ratio("extract answers" + (f", over {len(sets)} sets" if folder else ""), "regular expressions", ours, theirs)
     bench_hostile()
 
 
@@ -68,7 +69,8 @@ def column(path: Path, name: str) -> list[str]:
         return [json.loads(line)[name] for line in lines]
 
 
-def bench(name: str, texts: Sequence[str]) -> None:
+def bench(name: str, texts: Sequence[str]) -> tuple[float, float]:
+    """Print a set's row, and return the microseconds per text of Quorum and of the regular expressions."""
     ours, theirs = take_turns(
         lambda: [extract_answer(text) for text in texts],
         lambda: [regex_answer(text) for text in texts],
@@ -80,7 +82,7 @@ def bench(name: str, texts: Sequence[str]) -> None:
     ours_us, theirs_us = (1e6 * median(seconds) / len(texts) for seconds in (ours, theirs))
     length = sum(map(len, texts)) / len(texts)
     print(f"{name:34}{len(texts):8}{length:12.0f}{ours_us:12.1f}{theirs_us:11.1f}{agree:8.1%}")
-    print_ratio(f"extract answers: {name}", "regular expressions", ours, theirs)
+    return ours_us, theirs_us
 
 
 def bench_hostile() -> None:

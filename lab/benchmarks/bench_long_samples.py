@@ -64,7 +64,7 @@ def main() -> None:
                 f"{name}: {min(ours) / min(plain):.1f} times the script's {min(plain):.1f} s; {memory_mib:.0f} MiB, "
                 f"and {less_mib:.0f} MiB with the shorter texts"
             )
-            print_ratio(f"`{name}`, samples of {args.chars:,} characters", "a script that only votes", ours, plain)
+            print_ratio(f"`{name}`, {args.chars:,}-character samples", "a script that only votes", ours, plain)
 
 
 def write_samples(path: Path, num_problems: int, num_chars: int) -> None:
