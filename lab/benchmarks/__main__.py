@@ -17,7 +17,7 @@ from quorum.samples.write import atomic_file
 from quorum.terminal import say
 
 ROOT = Path(__file__).parents[2]
-VERSIONED = ("quorum-math", "torch", "transformers", "math-verify", "numpy")
+VERSIONED = ("quorum-math", "torch", "transformers", "trl", "math-verify", "numpy")
 TIMEOUT_S = 3600
 HEAD = ("| task | compared with | times faster |", "| --- | --- | ---: |")
 DOCUMENT = ROOT / "docs" / "benchmarks.md"
