@@ -29,7 +29,7 @@ def table(points: Sequence[Point]) -> Table:
     last, rows = max(point.step for point in points), []
     for name, chosen in (("last", [point for point in points if point.step == last]), ("best", points)):
         baseline = _peaks(chosen, MLE)[-1]
-        shown = [point for run in TITLES if curve(chosen, run) for point in _peaks(chosen, run)]
+        shown = [point for run in TITLES for point in _peaks(chosen, run)]
         k = baseline.num_samples
         for point in shown:
             rows.append(
@@ -64,7 +64,6 @@ def _panel(points: Sequence[Point], k: int) -> str:
     lines = [
         Line(title, [(point.step, float(point.pass_at(k).mean())) for point in curve(points, run)], colour)
         for (run, title), colour in zip(TITLES.items(), COLOURS, strict=False)
-        if curve(points, run)
     ]
     steps, heights = zip(*(place for line in lines for place in line.points), strict=True)
     x, y = linear_axis("step", steps, is_whole=True), linear_axis(f"Pass@{k}", heights, is_percent=True)
