@@ -7,6 +7,7 @@ from quorum.answers.comparing.equivalence import is_correct
 from quorum.answers.finding.boxes import ANSWER_TAG, find_boxes
 from quorum.answers.finding.thinking import final_marker, opens_thinking, split_thinking, without_thinking
 from quorum.answers.parsing.notations import as_in, asked_base
+from quorum.answers.policy import Policy
 from quorum.answers.reading import read_sample
 
 __all__ = [
@@ -74,17 +75,17 @@ def reads_like_solution(text: str) -> bool:
     return num_words >= _SOLUTION_WORDS or (num_words > 0 and text.rstrip().endswith("."))
 
 
-def solves(text: str, *, problem: str, expected: str) -> bool:
+def solves(text: str, *, problem: str, expected: str, policy: Policy = Policy()) -> bool:
     """Whether a solution ends in the expected answer, or is nothing but the expected answer.
 
     The second counts for answers in words, such as "all integers above 2", from which extraction takes a number.
     """
     expected = expected if problem else as_in(expected, text)
-    if is_correct(extract_answer(text, problem=problem or None), problem=problem, expected=expected):
+    if is_correct(extract_answer(text, problem=problem or None), problem=problem, expected=expected, policy=policy):
         return True
     return (
         asked_base(problem) is None
         and "\\boxed" not in text
         and len(text) <= 2 * len(expected) + 20
-        and is_correct(text, problem=problem, expected=expected)
+        and is_correct(text, problem=problem, expected=expected, policy=policy)
     )

@@ -7,15 +7,20 @@ Exception
 └── Inaccurate     the working precision is too low to certify the value
 """
 
+import re
 from dataclasses import asdict, dataclass
 from typing import Literal
+
+from quorum.errors import InputError
+
+_TOLERANCE = re.compile(r"((?:[0-9]{1,20}\.?[0-9]{0,20}|\.[0-9]{1,20})(?:[eE][-+]?[0-9]{1,2})?) ?(%?)")
 
 
 @dataclass(frozen=True, slots=True)
 class Policy:
     """Conventions for comparing answers. Every output that depends on them records them.
 
-    Settings change how a single answer is read, never how two are compared, so equality stays transitive.
+    All but `tolerance` change how a single answer is read, never how two are compared, so equality stays transitive.
 
     Attributes:
         percent: whether `50%` equals 50 ("number"), 0.5 ("fraction"), or neither ("distinct").
@@ -25,6 +30,8 @@ class Policy:
         significant_digits: round every number to this many significant digits first; None compares exactly.
         unfinished_reasoning: whether an answer marked at the end of reasoning that never closes is no answer ("skip")
             or counts ("read"). The second is for samplers that stop a model at its first box.
+        tolerance: how far a number may be from the expected one: relative to it ("2%"), or absolute (0.01). It changes
+            only grades; votes and clusters stay exact.
     """
 
     percent: Literal["number", "fraction", "distinct"] = "number"
@@ -33,15 +40,22 @@ class Policy:
     interval_or_tuple: Literal["either", "interval", "tuple"] = "either"
     significant_digits: int | None = None
     unfinished_reasoning: Literal["skip", "read"] = "skip"
+    tolerance: str | float | None = None
+
+    def __post_init__(self) -> None:
+        if self.tolerance is None:
+            return
+        if (found := _TOLERANCE.fullmatch(str(self.tolerance).strip())) is None:
+            raise InputError(f"invalid tolerance {self.tolerance!r}. Give a percentage (2%) or a distance (0.01).")
+        object.__setattr__(self, "tolerance", f"{float(found[1]):.15g}{found[2]}")  # one spelling in all outputs
 
     def as_dict(self) -> dict[str, str | int | None]:
         """The settings as plain JSON values.
 
-        `unfinished_reasoning` is left out at its default, because a run resumes only if its stored settings are equal.
+        The last two are left out at their defaults, because a run resumes only if its stored settings are equal.
         """
-        return {
-            name: value for name, value in asdict(self).items() if (name, value) != ("unfinished_reasoning", "skip")
-        }
+        omitted = (("unfinished_reasoning", "skip"), ("tolerance", None))
+        return {name: value for name, value in asdict(self).items() if (name, value) not in omitted}
 
 
 class ParseError(Exception):

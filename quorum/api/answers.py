@@ -4,8 +4,8 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import TypeVar
 
+from quorum.answers import Policy, is_correct
 from quorum.answers import cluster as cluster_answers
-from quorum.answers import is_correct
 from quorum.answers.extract import reference_answer, solves
 from quorum.programs.solutions import is_program, read_answer
 
@@ -18,25 +18,32 @@ def extract(text: str | float | None, *, problem: str | None = None, last_number
     return None if known is None else read_answer(known, problem=problem, last_number=last_number)
 
 
-def grade(candidate: str | float | None, *, expected: str | float, problem: str | None = None) -> bool:
+def grade(
+    candidate: str | float | None,
+    *,
+    expected: str | float,
+    problem: str | None = None,
+    tolerance: str | float | None = None,
+) -> bool:
     r"""Whether an answer is equivalent to the expected one: `0.5` is `\frac{1}{2}`, and `1,000` is `1000`.
 
     Args:
         candidate: an answer or a whole solution. None means no answer, which is wrong.
         expected: an answer, or a reference solution that marks it with `\boxed{}` or `####`, as in GSM8K.
         problem: the question. If it lists choices, the letter and the value of a choice are the same answer.
+        tolerance: how far a number may be from the expected one: relative to it ("2%"), or absolute (0.01).
 
     Returns:
         Also False if equivalence cannot be decided. `quorum.answers.grade` distinguishes the two: it returns a
         `Grade`, which is EQUAL, UNEQUAL or UNKNOWN.
     """
-    text = cell_text(candidate)
+    text, policy = cell_text(candidate), Policy(tolerance=known_cell(tolerance))
     if text is None:
         return False
     question, reference = problem or "", _reference(str(expected))
     if is_program(text):
-        return is_correct(read_answer(text, "programs"), problem=question, expected=reference)
-    return solves(text, problem=question, expected=reference)
+        return is_correct(read_answer(text, "programs"), problem=question, expected=reference, policy=policy)
+    return solves(text, problem=question, expected=reference, policy=policy)
 
 
 def cluster(answers: Iterable[str | float | None]) -> list[int | None]:

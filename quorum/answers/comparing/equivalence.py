@@ -10,6 +10,7 @@ from enum import Enum
 
 from quorum.answers.comparing.asked import as_asked
 from quorum.answers.comparing.keys import Canonical, canonical
+from quorum.answers.comparing.tolerance import is_within
 from quorum.answers.policy import Policy
 
 
@@ -56,7 +57,7 @@ def grade(*, candidate: str | None, expected: str, policy: Policy = Policy()) ->
         return Grade.UNEQUAL
     if candidate == expected:
         return Grade.EQUAL
-    return _compare(canonical(candidate, policy), canonical(expected, policy))
+    return _compare(canonical(candidate, policy), canonical(expected, policy), policy)
 
 
 def is_settled(*, candidate: str, expected: str, policy: Policy = Policy()) -> bool:
@@ -81,11 +82,13 @@ def group(answers: Sequence[str | None], *, expected: str | None = None, policy:
     if expected is None:
         return Grouping(labels, None, 0)
     reference = canonical(expected, policy)
-    unknown = {answer for answer, form in forms.items() if _compare(form, reference) is Grade.UNKNOWN}
-    return Grouping(labels, numbers.get(reference.key), sum(answer in unknown for answer in answers))
+    graded = {answer: _compare(form, reference, policy) for answer, form in forms.items()}
+    grades = [Grade.UNEQUAL if answer is None else graded[answer] for answer in answers]
+    are_right = tuple(grade is Grade.EQUAL for grade in grades) if policy.tolerance else ()
+    return Grouping(labels, numbers.get(reference.key), grades.count(Grade.UNKNOWN), are_right)
 
 
-def _compare(a: Canonical, b: Canonical) -> Grade:
-    if a.key == b.key:
+def _compare(answer: Canonical, expected: Canonical, policy: Policy) -> Grade:
+    if answer.key == expected.key or (policy.tolerance and is_within(answer.key, expected.key, str(policy.tolerance))):
         return Grade.EQUAL
-    return Grade.UNEQUAL if a.decided and b.decided else Grade.UNKNOWN
+    return Grade.UNEQUAL if answer.decided and expected.decided else Grade.UNKNOWN

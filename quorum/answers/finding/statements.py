@@ -122,6 +122,12 @@ _HYPOTHETICAL = re.compile(
     r"\b(?:if|suppose|supposing|unless|whether|might|could|would|wrong|incorrect|guess(?:ed)?|think|thought|say|says|claims?)\b",
     re.IGNORECASE,
 )
+# The sentence is about something else: "The reward for this answer is 1", but not "The value of the answer is 1".
+_OTHER_SUBJECT = re.compile(
+    r"\b(?:the|my|our|your|an?)\s(?:\w+\s){0,3}(?!(?:value|form|expression|formula|estimate|choice|option)\b)\w+"
+    r"\s(?:for|of|in|on|with|to|from)\s(?:the|this|that|my|our|your|an?|each)\s(?:[\w'’]+(?:['’]s|ed|en)\s)?\Z",
+    re.IGNORECASE,
+)
 _HEDGE = re.compile(r"\b(?:[Mm]aybe|[Pp]erhaps|[Pp]ossibly|[Pp]robably|likely|recall|remember)\b[^.!?\n]*\Z")
 _NUMBERED_TITLE = re.compile(r"\s{0,4}\d{1,2}[.)]\s{1,4}[^\W\d]")
 _AMOUNT_LINE = re.compile(r"[-$€£* ]{0,4}[\d.][\d.,/:]*+(?<!:)[%*]{0,3}(?: [^\W\d_]+\.?)?\s*(?:<.*)?|\(?[A-K]\)?\s*")
@@ -304,7 +310,10 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
 def _is_heading(payload: str) -> bool:
     """Whether `####` heads more work. GSM8K's line is a plain amount, or ends the solution."""
     line, _, rest = payload.lstrip().partition("\n")
-    return not _AMOUNT_LINE.fullmatch(line) and _MORE_WORK.search(rest, 0, end_of_solution(rest, 0)) is not None
+    return (
+        not _AMOUNT_LINE.fullmatch(line.lstrip("`").partition("`")[0])
+        and _MORE_WORK.search(rest, 0, end_of_solution(rest, 0)) is not None
+    )
 
 
 def _result_in_sentence(text: str, marker: Marker, payload: str, end: int) -> str | None:
@@ -415,9 +424,11 @@ def _continues(payload: str, end: int) -> bool:
 
 
 def _is_hypothetical(text: str, marker: Marker, floor: int) -> bool:
-    """Whether the sentence before the marker says "if", "would" or "I thought"."""
+    """Whether the sentence before the marker says "if", "would" or "I thought", or has another subject."""
     if marker.kind not in ("verb", "of"):
         return False
+    if _OTHER_SUBJECT.search(text, max(floor, marker.start - 80), marker.start):
+        return True
     before = text[max(floor, marker.start - 200) : marker.end]
     sentence = re.split(r"[.!?\n]\s|\n", before)[-1]
     return _HYPOTHETICAL.search(sentence) is not None

@@ -68,6 +68,7 @@ _TOOL_OUTPUT_START = re.compile("|".join(re.escape(opening) for opening in _TOOL
 _TOOL_OUTPUT = re.compile("|".join(rf"{re.escape(a)}.*?(?:{re.escape(b)}|\Z)" for a, b in _TOOL_OUTPUTS.items()), re.S)
 _TOOL_CALL = re.compile(r"<(tool_call|code)>.*?(?:</\1>|\Z)", re.DOTALL)
 _END_OF_TURN = re.compile(r"(?:<[|｜][^<>\s]{1,30}>|^(?:user|tool)$|(?<=>)(?:user|tool)|\s){1,8}\Z", re.MULTILINE)
+_END_OF_TURN_REACH = 100  # characters
 _TAIL = 4_000  # characters; most solutions after reasoning are shorter
 
 
@@ -108,15 +109,19 @@ def without_calls(text: str) -> tuple[str, bool]:
     """
     if _TOOL_OUTPUT_START.search(text) or "[TOOL_RESULTS]" in text:
         *turns, reply = map(without_role, _TOOL_OUTPUT.split(text))
-        return "\n".join(
-            [*(_END_OF_TURN.sub("", _TOOL_CALL.sub("", turn)) for turn in turns), reply]
-        ), not reply.strip()
+        return "\n".join([*map(_words_of_turn, turns), reply]), not reply.strip()
     if "`" not in text or "```output" not in text:  # one character is found many times faster
         return text, False
     parts = _CALL.split(text)
     if len(parts) == 1:
         return text, False
     return _JSON_CALL.sub("", _CODE.sub("", "".join(parts))), not parts[-1].strip()
+
+
+def _words_of_turn(turn: str) -> str:
+    words = _TOOL_CALL.sub("", turn)
+    end = _END_OF_TURN.search(words, max(0, len(words) - _END_OF_TURN_REACH))
+    return words[: end.start()] if end else words
 
 
 def last_printed(text: str) -> str:
