@@ -58,7 +58,8 @@ class Claim(NamedTuple):
 def claims(text: str, problem: str = "") -> list[tuple[int, int, bool]]:
     """Start, end and correctness of each calculation in a text. One that may mean something else is left out."""
     offset = 0 if len(text) <= MAX_CHARS else len(text) - len(text[-MAX_CHARS:].partition("\n")[2])
-    found = read_claims(text[offset:], problem)
+    offset = len(text) - len(text[offset:].lstrip())
+    found = read_claims(text[offset:].rstrip(), problem)
     return [(offset + equation.start, offset + equation.end, is_right) for equation, is_right, _ in found]
 
 
@@ -67,6 +68,7 @@ def false_calculations(text: str, problem: str = "") -> list[str]:
     return [" ".join(text[start:end].split()) for start, end, is_right in claims(text, problem) if not is_right]
 
 
+@lru_cache(maxsize=64)  # marks, scores and recalculation share one reading
 def read_claims(text: str, problem: str) -> list[Claim]:
     if not any(sign in text for sign in ("=", "≈", r"\approx")):
         return []

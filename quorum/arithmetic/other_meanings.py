@@ -3,7 +3,7 @@
 import re
 from fractions import Fraction
 
-from quorum.arithmetic.equations import Equation, Side
+from quorum.arithmetic.equations import NEAR, Equation, Side
 from quorum.arithmetic.expressions import Operation, is_single, operands, operations
 
 REACH = 120  # characters around an equation that can change its meaning
@@ -60,7 +60,16 @@ def may_mean_otherwise(equation: Equation, text: str, problem: str) -> bool:
         or "".join(text[start:end].split()) in "".join(problem.split())
         or any(map(_adds_percent, operations(left.expression)))
         or _converts(left, right)
+        or _has_other_unit(left, right)
     )
+
+
+def _has_other_unit(left: Side, right: Side) -> bool:
+    """Whether words may explain a large error, or the sides differ by a power of ten."""
+    if not left.value or abs((ratio := right.value / left.value) - 1) < 2 * NEAR:
+        return False
+    is_scaled = any(abs(ratio / Fraction(10) ** power - 1) < NEAR / 10 for power in range(-12, 13) if abs(power) > 1)
+    return is_scaled or any(token.kind == "word" for token in left.tokens)
 
 
 def is_loose(equation: Equation, text: str) -> bool:

@@ -9,10 +9,8 @@ from fractions import Fraction
 from typing import NamedTuple
 
 from quorum.arithmetic.claims import MAX_CHARS, Claim, Step, given_values, read_claims
-from quorum.arithmetic.equations import leading
-from quorum.arithmetic.expressions import OPERATIONS, Expression, Operation, evaluate, is_single, operands
+from quorum.arithmetic.expressions import OPERATIONS, Expression, Operation, evaluate, operands
 from quorum.arithmetic.numerals import Numeral, numerals, rounded
-from quorum.arithmetic.tokens import tokens
 from quorum.types import Correction
 
 MAX_NUMBERS = 500
@@ -31,10 +29,6 @@ _COMPARES = re.compile(r"\bcompar(?:e|ing|ison)\b", re.IGNORECASE)  # which may 
 _ASKS_DIFFERENCE = re.compile(r"\bhow (?:much|many) (?:more|less|fewer)\b|\bdifference\b", re.IGNORECASE)
 _NOT_A_NUMBER = re.compile(r"^\W*[-−]|\\(?!text|[$%,! ])|[π√!^]")
 _DIRECTED = re.compile(r"\b(?:up|down)\b")
-_ASKS_VALUE = re.compile(
-    r"\s*(?:what(?: is|'s)|how much is|calculate|compute|evaluate)?:?(.{3,200}?)[\s=?.]*", re.IGNORECASE | re.DOTALL
-)
-_SIGN_OF = {"times": "*", "multiplied by": "*", "divided by": "/", "plus": "+", "minus": "-"}
 
 
 class Uncertain(ArithmeticError):
@@ -55,8 +49,6 @@ def recalculate(text: str, answer: str, problem: str = "") -> tuple[str, tuple[C
         return text, ()
     try:
         found = read_claims(text, problem)
-        if (value := _asked_value(problem)) is not None and re.fullmatch(r"[\d.,$ ]+", answer):
-            return _rewritten(text, _towards(value, written[0], text, found, problem))
         return _rewritten(text, _carried(written[0], text, found, problem))
     except ArithmeticError:
         return text, ()
@@ -186,35 +178,6 @@ def _decimals(step: Step, value: Fraction, *, is_approximate: bool) -> int:
 def _needed_decimals(value: Fraction, written: Numeral) -> int:
     exact = (decimals for decimals in range(MAX_DECIMALS + 1) if rounded(value, decimals) == value)
     return 0 if written.decimals >= 2 else next(exact, 2)
-
-
-def _asked_value(problem: str) -> Fraction | None:
-    """The value of a question that is only a calculation."""
-    if len(problem) > 200 or not (asked := _ASKS_VALUE.fullmatch(problem)):
-        return None
-    if re.fullmatch(r" ?\d+(?:[/-]\d+)+", asked[1]):  # 24/7, or a date
-        return None
-    formula = re.sub("|".join(_SIGN_OF), lambda word: _SIGN_OF[word[0]], asked[1])
-    found = [token for token in tokens(formula, has_commas=False) if token.kind != "edge"]
-    side = leading(found)
-    if side is None or len(side.tokens) < len(found) or any(t.kind == "word" and t.text != "of" for t in found):
-        return None
-    return side.value if 0 < side.value < 10**60 and not is_single(side.expression) else None
-
-
-def _towards(
-    value: Fraction, answer: Numeral, text: str, found: Sequence[Claim], problem: str
-) -> dict[Numeral, Meaning]:
-    """Lead to a known answer: by the solution's steps if they get there, else by replacing its result."""
-    if abs(value - answer.value) < answer.unit or answer.value in given_values(problem) | CONSTANTS:
-        return {}
-    try:
-        changes = _carried(answer, text, found, problem)
-    except Uncertain:
-        changes = {}
-    if any(numeral.value == answer.value and meaning.value == value for numeral, meaning in changes.items()):
-        return changes
-    return {n: Meaning(value, _needed_decimals(value, n)) for n in numerals(text) if n.value == answer.value}
 
 
 def _rewritten(text: str, changes: dict[Numeral, Meaning]) -> tuple[str, tuple[Correction, ...]]:

@@ -14,7 +14,7 @@ _PATTERNS = {  # the first that matches decides
     r"|(?<!\d)\.\.\.|[<>!=]=|```(?s:.*?)(?:```|\Z)",
     "number": NUMERAL,
     "prose": r"(?:(?<=\n)|(?<=[.:] )|\A)[A-Za-z#][^\n=≈＝.:\\`]*+(?=[.:]\s)",  # a whole sentence, to save time
-    "power": r"\^|(?<=[\d)])\*\*(?=[\d(])|(?<=[\d)] )\*\*(?= [\d(])",
+    "power": r"\^|(?<=[\d)])\*\*(?=-?[\d(])|(?<=[\d)] )\*\*(?= -?[\d(])",
     "edge": r"\\[\[\]()]|\$\$|\\(?:begin|end)\{(?:align|gather|equation|split|eqnarray)[a-z*]{0,4}\}",
     "skip": r"\*\*|\\?\$|[€£¥₹&~`\"\r\u00a0]|(?<=\d)(?:\\l?dots|…)|(?<=\d\d )\\l?dots(?= ?(?:[\n$]|\\[\])]|\Z))"
     r"|\\[,;:! ]|\\(?:left|right|[bB]igg?|displaystyle|boxed|mathbf)\b",

@@ -33,7 +33,7 @@ def voter(text, problem):
         (PALLETS, f"<think>347 * 286 = 99,902, wait.</think>\n{SLIP}", "86762"),
         (INTEREST, "(1.042)^6 ≈ 1.2650\nA = 2500 * 1.2650 = 3162.50\nThe answer is $3,162.50.", "$3,199.97"),
         (INTEREST, "A = 2500(1.042)^6\nA = 2500 \\times 1.265\nA = 3162.5\n\\boxed{3162.50}", "3199.97"),
-        ("What is 4837 times 2916?", "It is \\boxed{14,104,792}.", "14,104,692"),
+        ("What is 4837 times 2916?", "4837 * 2916 = \\boxed{14,104,792}.", "14,104,692"),
         ("Was kosten 17 Hefte zu 2,35 Euro?", "Das sind 17 * 2,35 = 38,95 Euro. Die Antwort ist 38,95.", "39.95"),
         ("Pay 23 * $19.99 and 8% tax.", "23 * 19.99 = 458.77\n458.77 * 1.08 = 495.4716\n\\boxed{495.47}", "496.55"),
         ("$8,894 at 4.07% for 32 months?", "32 / 12 ≈ 2.6667\n8894 * 0.0407 * 2.6667 ≈ \\boxed{971.08}", "965.30"),
@@ -72,6 +72,21 @@ def test_a_sample_votes_with_what_follows_from_its_steps(problem, text, answer):
 )
 def test_nothing_changes_in_doubt(text):
     assert voter(text, PALLETS).generation == text
+
+
+@pytest.mark.parametrize(
+    ("problem", "text"),
+    [
+        ("What is $250 minus 20%?", "250 - 50 = 200\n#### 200"),
+        ("What is 4837 times 2916?", "I have no idea.\n#### 777"),
+        ("Discount $250 at 4% for 3 years.", "250 * (1.04)**-3 = 222.25\n#### 222.25"),
+        ("What is the spread?", "4.75% - 4.25% = 50 basis points\n#### 50"),
+        ("A pack has 8 cans.", "3 packs + 5 cans = 29 cans\n#### 29"),
+        ("What is the current?", "15 / 4700 = 3.19 mA\n#### 3.19"),
+    ],
+)
+def test_nothing_changes_without_evidence_of_a_slip(problem, text):
+    assert voter(text, problem).generation == text
 
 
 PIECES = [
