@@ -39,6 +39,7 @@ FORWARDED_TOKENS = 4096  # the length limit of a request that passes through wit
 OWN_FIELDS = frozenset(("id_slot", "lora"))
 OWN_FIELDS_REFUSED = "the local model sets `id_slot` and `lora` itself. Remove them."
 CUDA_INDEX = "https://xorbitsai.github.io/xllamacpp/whl/cu128"
+REQUIREMENT = "xllamacpp>=2026.10.11549,<2026.11"  # as in pyproject.toml
 _starting = threading.Lock()
 
 
@@ -158,7 +159,7 @@ def device_note() -> str:
     """Where the model runs, and how to use an NVIDIA GPU that llama.cpp does not find."""
     if has_gpu():
         return f"{NAME} runs on the GPU."
-    fix = f" To use your NVIDIA GPU, run: {pip_command()} --force-reinstall --index-url {CUDA_INDEX} xllamacpp"
+    fix = f" To use your NVIDIA GPU, run: {pip_command()} --force-reinstall --index-url {CUDA_INDEX} '{REQUIREMENT}'"
     return f"{NAME} runs on the CPU.{fix if shutil.which('nvidia-smi') else speed_advice()}"
 
 

@@ -243,7 +243,8 @@ def test_long_samples_wait_for_room_in_the_cache(offline):
 def test_names_the_build_for_an_nvidia_gpu(monkeypatch):
     monkeypatch.setattr(llama_engine, "has_gpu", lambda: False)
     monkeypatch.setattr(shutil, "which", lambda name: name)
-    assert re.search("runs on the CPU.*pip install.*cu128 xllamacpp", llama_engine.device_note())
+    advice = re.search("runs on the CPU.*pip install.*cu128 '(xllamacpp.*<.*)'", llama_engine.device_note())
+    assert f'"{advice[1]}"' in (Path(__file__).parents[2] / "pyproject.toml").read_text()
 
 
 def test_without_a_network_it_says_so(tmp_path):
