@@ -6,11 +6,12 @@ To add a method, write a `Method` (see `method.py`) and list it here. `--method`
 
 from quorum.errors import InputError, unknown
 from quorum.generator.methods.aggregate import AGGREGATE
+from quorum.generator.methods.cascade import CASCADE
 from quorum.generator.methods.independent import INDEPENDENT
 from quorum.generator.methods.method import Method
 from quorum.generator.methods.refine import REFINE
 
-METHODS = {method.name: method for method in (INDEPENDENT, AGGREGATE, REFINE)}
+METHODS = {method.name: method for method in (INDEPENDENT, AGGREGATE, REFINE, CASCADE)}
 DEFAULT_ROUNDS, MAX_ROUNDS = 3, 32
 
 

@@ -38,8 +38,10 @@ class Method:
         next_round: makes n tasks from the problem, the attempts of each round so far, n, and a seeded random number
             generator. None if there is only one round.
         needs_critiques: the evaluator judges each round before the next one is planned.
+        tries_programs: short programs come before the first round, and may take its place.
     """
 
     name: str
     next_round: Callable[[str, Sequence[Sequence[Attempt]], int, Random], list[Task]] | None = None
     needs_critiques: bool = False
+    tries_programs: bool = False

@@ -88,6 +88,11 @@ def run(args: argparse.Namespace) -> int:
     check_option("--device", args.device, args.generator)
     check_method(args.method, args.rounds, run_code=args.run_code)
     method, num_rounds = find_method(args.method, args.rounds)
+    if method.tries_programs:
+        raise InputError(
+            "the cascade chooses an answer, and keeps no fixed number of samples. Use `quorum solve --input FILE "
+            "--method cascade`, or sample programs with --solutions programs."
+        )
     part = chunk(args)
     output = chunk_output(args.output, part)
     check_file(output)

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, replace
 
+from quorum.generator.methods import find_method
 from quorum.loading import by_name as load
 from quorum.loading.calibration import before_loading, load_calibrations
 from quorum.loading.generation import Generation, generation, generator_options
@@ -11,7 +12,7 @@ from quorum.models import Evaluator, Sampler
 from quorum.reranking.options import make_selector
 from quorum.reranking.scoring import CandidateEvaluator
 from quorum.solving.options import NONE, SolverOptions, selector_options
-from quorum.solving.solver import check_rounds, stop_rule
+from quorum.solving.solver import check_cascade, check_rounds, stop_rule
 
 
 def named_evaluator(generator: object, evaluator: str | Evaluator | None, method: str | None) -> str | Evaluator | None:
@@ -37,6 +38,8 @@ def resolved_options(
     load.check_option("--precision", options.precision if names else None, *names)
     choosing, stop = selector_options(options, load_calibrations(named)), stop_rule(options)
     judge = before_loading(named or (critic_name(options.method) if evaluator is None else None))
+    if find_method(options.method, None)[0].tries_programs:
+        check_cascade(choosing)
     if check_method(options.method, options.rounds, run_code=options.run_code):
         check_rounds(choosing, stop)
     elif is_local(generator) and options.stop is None:
@@ -69,6 +72,8 @@ def load_models(
         notes += load.notices(generator, named if isinstance(named, str) else None, command=command)
         precision = load.precision_for(generator, options.precision)
         generator = load.load_generator(generator, device=options.device, precision=precision, chat=options.chat)
+        if find_method(options.method, None)[0].tries_programs and hasattr(generator, "keeps_cache"):
+            generator.keeps_cache = True  # or solutions in words would overwrite the cached examples
     if isinstance(named, str):
         precision = load.precision_for(named, options.precision)
         named = load.load_evaluator(named, device=options.device, precision=precision, generator=generator)

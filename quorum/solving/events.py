@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from quorum.models import Completion, FinishReason
 from quorum.reranking.clusters import Cluster
 from quorum.solving.result import ANSWER_WIDTH, SolvedProblem, short_answer
-from quorum.types import Candidate
+from quorum.types import Candidate, Solutions
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,6 +21,13 @@ class RoundStarted:
 
     round: int
     samples: tuple[int, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class StageStarted:
+    """The cascade begins its programs, or the solutions in words that follow if those are unsure."""
+
+    stage: Solutions
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +57,7 @@ class RaceStanding:
 
 @dataclass(frozen=True, slots=True)
 class SampleCancelled:
-    """The stopping rule was met, and this sample does not count.
+    """This sample does not count: the stopping rule was met, or it is a program of a cascade that goes on in words.
 
     Most were still running. A rule with a guarantee also drops samples that have arrived before their turn.
 
@@ -96,6 +103,7 @@ class Solved:
 Event = (
     SamplesStarted
     | RoundStarted
+    | StageStarted
     | SampleDrawn
     | RaceStanding
     | SampleCancelled

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, fields
 from typing import Any
 
+from quorum.reranking.choose import Choice
 from quorum.reranking.clusters import Cluster
 from quorum.reranking.display.names import chosen_by, meaning
 from quorum.reranking.display.numbers import counted
@@ -12,7 +13,7 @@ from quorum.reranking.recalculation import correction_fields
 from quorum.reranking.selector import ConfidenceKind
 from quorum.reranking.stopping.monitor import Reason
 from quorum.terminal import inert
-from quorum.types import Candidate, Correction
+from quorum.types import Candidate, Correction, Solutions
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +26,7 @@ class Usage:
         completion_tokens: generated tokens, over all samples, cancelled ones included.
         evaluator_tokens: tokens read by the evaluator; 0 without one.
         reasoning_tokens: the part of `completion_tokens` spent on reasoning, if known.
-        num_cancelled: samples that a stopping rule started and did not count.
+        num_cancelled: samples that a stopping rule or the cascade started and did not count.
         cancelled_tokens: their part of `completion_tokens`.
         is_estimated: whether some tokens are estimated, because a server does not count those of cancelled samples.
         sent_prompt_tokens: the prompt's tokens for each sample that sent it, cancelled ones included.
@@ -80,6 +81,7 @@ class Solution:
         models: names under "generator" and "evaluator"; the latter is None without one.
         stopped: why sampling ended, with a stopping rule; "budget" if all samples were drawn. None without a rule.
         description: of the selector, in a few words that complete "chosen by ..."; by default the strategy's.
+        stage: whether the "programs" or the "words" of the cascade answered. None with other methods.
     """
 
     answer: str | None
@@ -101,6 +103,7 @@ class Solution:
     models: Mapping[str, str | None]
     stopped: Reason | None = None
     description: str = ""
+    stage: Solutions | None = None
 
     @property
     def corrections(self) -> tuple[Correction, ...]:
@@ -113,7 +116,7 @@ class Solution:
 
     def as_dict(self) -> dict[str, Any]:
         """The solution as JSON values, without the candidates and the description."""
-        names = [field.name for field in fields(self) if field.name not in ("candidates", "description")]
+        names = [field.name for field in fields(self) if field.name not in ("candidates", "description", "stage")]
         return {
             **{name: getattr(self, name) for name in names},
             "notes": list(self.notes),
@@ -121,6 +124,7 @@ class Solution:
             "usage": asdict(self.usage),
             "timings": asdict(self.timings),
             "models": dict(self.models),
+            **({"stage": self.stage} if self.stage else {}),
             **correction_fields(self._chosen),
         }
 
@@ -130,6 +134,24 @@ class SolvedProblem(Solution):
 
     def __repr__(self) -> str:
         return solution_text(self)
+
+
+def solved_problem(choice: Choice, **others: Any) -> SolvedProblem:
+    """The result of a choice. `others` has the fields that a choice does not know."""
+    return SolvedProblem(
+        answer=None if choice.given is None else choice.given.answer,
+        confidence=choice.confidence,
+        confidence_kind=choice.confidence_kind,
+        abstained=choice.given is None,
+        reason=choice.reason,
+        strategy=choice.strategy,
+        parameter=choice.parameter,
+        sample=None if choice.winner is None else choice.winner.sample,
+        clusters=choice.clusters,
+        candidates=choice.candidates,
+        description=choice.description,
+        **others,
+    )
 
 
 def cluster_dict(cluster: Cluster) -> dict[str, Any]:

@@ -23,6 +23,7 @@ from quorum.solving.events import (
     SampleScored,
     SamplesStarted,
 )
+from quorum.solving.result import Usage
 from quorum.types import Candidate
 
 
@@ -38,6 +39,7 @@ class Sampling:
         completions: those that count, failed ones included, by sample index.
         candidates: the same with their answers.
         cancelled: samples that were started and do not count, finished or not.
+        discarded: the programs that the cascade tried first. Their usage counts like that of cancelled samples.
         error: why the engine failed.
         stopped: why the stopping rule ended the sampling.
     """
@@ -55,11 +57,12 @@ class Sampling:
         self.completions: dict[int, Completion] = {}
         self.candidates: dict[int, Candidate] = {}
         self.cancelled: list[Completion] = []
+        self.discarded: list[Completion] = []
         self.error: QuorumError | None = None
         self.stopped: Reason | None = None
 
-    def all_at_once(self) -> Iterator[Event]:
-        for completion in self._draw(range(len(self._request.seeds))):
+    def all_at_once(self, samples: range) -> Iterator[Event]:
+        for completion in self._draw(samples):
             yield self._keep(completion)
 
     def later_round(
@@ -115,6 +118,27 @@ class Sampling:
         for completion in self.cancelled:
             yield SampleCancelled(completion.sample, completion.num_tokens, completion.is_estimated)
 
+    def usage(self, scorer: CachedScorer) -> Usage:
+        drawn = [
+            completion for _, completion in sorted(self.completions.items()) if completion.finish_reason != "error"
+        ]
+        cancelled = self.discarded + self.cancelled
+        paid, prompt_tokens = drawn + cancelled, drawn[0].num_prompt_tokens
+        return Usage(
+            num_samples=len(drawn),
+            prompt_tokens=prompt_tokens,
+            completion_tokens=sum(completion.num_tokens for completion in paid),
+            evaluator_tokens=scorer.num_tokens,
+            evaluator_calls=scorer.num_calls,
+            reasoning_tokens=sum(completion.num_reasoning_tokens or 0 for completion in paid),
+            num_cancelled=len(cancelled),
+            cancelled_tokens=sum(completion.num_tokens for completion in cancelled),
+            is_estimated=any(completion.is_estimated for completion in paid),
+            sent_prompt_tokens=sum(c.num_prompt_tokens or prompt_tokens for c in paid if not c.is_prompt_shared)
+            + sum(c.num_reread_tokens for c in paid),
+            num_cut_off=sum(completion.finish_reason == "length" for completion in drawn),
+        )
+
     def _count(self, sample: int, vote: "OnlineVote") -> Iterator[Event]:
         """Count a sample that has arrived. A guarantee holds only if samples count in their own order."""
         if not vote.in_order:
@@ -155,6 +179,21 @@ class Sampling:
         self.completions[completion.sample] = completion
         candidate = self.candidates[completion.sample] = replace(self._read(completion), **origin)
         return SampleDrawn(candidate, completion.finish_reason, completion.error, completion)
+
+
+def as_candidate(completion: Completion, answer: str | None, *, model: str) -> Candidate:
+    return Candidate(
+        sample=completion.sample,
+        answer=answer,
+        generation=completion.text,
+        model=completion.provenance.get("model", model),
+        num_tokens=completion.num_tokens,
+        token_prob=completion.mean_token_prob,
+        tail_prob=completion.tail_token_prob,
+        reasoning=completion.reasoning or "",
+        is_cut_off=completion.finish_reason == "length",
+        has_failed=completion.finish_reason == "error",
+    )
 
 
 def _numbered(on_text: Callable[[int, str], None], samples: Sequence[int], index: int, text: str) -> None:

@@ -36,6 +36,7 @@ from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.stopping.rules import LIVE_RULES, StopRule, parse_rule
 from quorum.reranking.strategies import VOTE
 from quorum.seeds import sample_seed
+from quorum.solving.cascade import BY_WORDS, ProgramStage
 from quorum.solving.conversation import ChatVote, Conversation
 from quorum.solving.events import Event, SamplesClustered, SampleScored, Solved
 from quorum.solving.notes import (
@@ -48,8 +49,8 @@ from quorum.solving.notes import (
     round_notes,
 )
 from quorum.solving.options import NONE, SolverOptions, shared_options
-from quorum.solving.result import SolvedProblem, Timings, Usage
-from quorum.solving.sampling import OnlineVote, Sampling
+from quorum.solving.result import SolvedProblem, Timings, Usage, solved_problem
+from quorum.solving.sampling import OnlineVote, Sampling, as_candidate
 from quorum.types import Candidate, Problem
 
 
@@ -117,6 +118,10 @@ class ProblemSolver:
         method, num_rounds = find_method(options.method, options.rounds)
         if num_rounds > 1:
             check_rounds(options, options.stop)
+        # A chat expects a reply in words, and at temperature 0 two programs would always agree.
+        self._is_cascade = method.tries_programs and options.conversation is None and options.params.temperature > 0
+        if self._is_cascade:
+            check_cascade(options)
         if options.run_code:
             options = replace(options, prompt=options.prompt.for_python())
         self._sampler, self._evaluator, self._options = sampler, evaluator, options
@@ -150,8 +155,8 @@ class ProblemSolver:
 
         Yields a `SampleDrawn` for each sample in order of arrival, `SamplesClustered`, a `SampleScored` for each scored
         sample, and `Solved`. A stopping rule adds `SamplesStarted`, `RaceStanding` and `SampleCancelled`, and scores
-        samples as they arrive. Each later round begins with `RoundStarted`. If the generator declines the problem,
-        there is only `Solved`.
+        samples as they arrive. Each later round begins with `RoundStarted`, and each stage of the cascade with
+        `StageStarted`. If the generator declines the problem, there is only `Solved`.
 
         Closing the iterator ends the sampling. The order of arrival changes the solution only in a race.
 
@@ -176,9 +181,16 @@ class ProblemSolver:
         chat_vote = None if chat is None else ChatVote(chat, readings, options.policy)
         read = partial(self._candidate, problem.text, readings, chat_vote)
         sampling = Sampling(self._writer, request, options.params, read, {c.sample: c for c in drawn_before})
+        if self._is_cascade and not drawn_before:
+            programs = self._program_stage(problem, on_text)
+            yield from programs.draw()
+            if programs.is_final:
+                yield from programs.answer(order, models=self._models, notes=options.notes)
+                return
+            yield from programs.hand_over(sampling)
         vote = None if options.stop is None else self._online_vote(options.stop, problem.text, scorer, order)
         if vote is None:
-            yield from sampling.all_at_once()
+            yield from sampling.all_at_once(range(options.num_samples))
             yield from self._later_rounds(problem, sampling, scorer)
         elif self._can_cancel and not drawn_before:
             slots = Slots(vote.monitor.num_slots)
@@ -214,6 +226,18 @@ class ProblemSolver:
         reply = replace(reply, text=shown.generation) if reply and shown and shown.corrections else reply
         unscored = tuple(c for c in sampling.completions.values() if choice.failure and c.finish_reason != "error")
         yield Solved(self._solution(choice, sampling, scorer, timings), reply, unscored)
+
+    def _program_stage(self, problem: Problem, on_text: Callable[[int, str], None] | None) -> ProgramStage:
+        options = self._options
+        return ProgramStage(
+            self._sampler,
+            problem,
+            prompt=options.prompt,
+            params=options.params,
+            seed=options.seed,
+            first_sample=options.num_samples,
+            on_text=on_text,
+        )
 
     def _later_rounds(self, problem: Problem, sampling: Sampling, scorer: CachedScorer) -> Iterator[Event]:
         rounds, options = self._rounds, self._options
@@ -257,16 +281,12 @@ class ProblemSolver:
         budget = self._options.num_samples
         num_asked = budget if sampling.stopped in (None, "budget") else len(sampling.completions)
         failures = failure_notes(sampling, num_asked, choice)
-        given = choice.given
-        return SolvedProblem(
-            answer=None if given is None else given.answer,
-            solution=None if given is None else with_values(given.generation),
-            confidence=choice.confidence,
-            confidence_kind=choice.confidence_kind,
-            abstained=given is None,
-            reason=choice.reason,
+        return solved_problem(
+            choice,
+            solution=None if choice.given is None else with_values(choice.given.generation),
             degraded=bool(failures),
             notes=_distinct(
+                *([BY_WORDS] if self._is_cascade else []),
                 *choice_notes(choice, has_evaluator=self._evaluator is not None),
                 *check_notes(choice, scorer.problem, min_score(self._evaluator), runs_code=self._options.run_code),
                 *limit_notes(choice, sampling),
@@ -279,17 +299,12 @@ class ProblemSolver:
                 *choice.notes,
                 *self._options.notes,
             ),
-            strategy=choice.strategy,
-            parameter=choice.parameter,
-            sample=None if choice.winner is None else choice.winner.sample,
-            clusters=choice.clusters,
-            candidates=choice.candidates,
             num_failed=num_asked - len(choice.candidates),
-            usage=_usage(sampling, scorer),
+            usage=sampling.usage(scorer),
             timings=timings,
             models=self._models,
             stopped=sampling.stopped,
-            description=choice.description,
+            stage="words" if self._is_cascade else None,
         )
 
     def _server_notes(self, sampling: Sampling) -> list[str]:
@@ -340,18 +355,7 @@ class ProblemSolver:
             reasoning=completion.reasoning,
             policy=self._options.policy,
         )
-        candidate = Candidate(
-            sample=completion.sample,
-            answer=reading.answer,
-            generation=completion.text,
-            model=completion.provenance.get("model", self._writer.name),
-            num_tokens=completion.num_tokens,
-            token_prob=completion.mean_token_prob,
-            tail_prob=completion.tail_token_prob,
-            reasoning=completion.reasoning or "",
-            is_cut_off=completion.finish_reason == "length",
-            has_failed=completion.finish_reason == "error",
-        )
+        candidate = as_candidate(completion, reading.answer, model=self._writer.name)
         candidate = candidate if chat_vote is None else chat_vote.with_vote(candidate, completion)
         return recalculated(candidate, question) if self._options.recalculate else candidate
 
@@ -375,6 +379,11 @@ def check_rounds(options: SelectorOptions, stop: StopRule | None) -> None:
         raise InputError("--max-risk is calibrated for independent samples, which later rounds are not. Leave it out.")
 
 
+def check_cascade(options: SelectorOptions) -> None:
+    if options.max_risk is not None:
+        raise InputError("--max-risk is not calibrated for the programs of the cascade. Leave it out.")
+
+
 def _check(options: ProblemSolverConfig) -> None:
     if options.num_samples < 1:
         raise InputError(f"`num_samples` must be at least 1; got {options.num_samples}")
@@ -383,24 +392,3 @@ def _check(options: ProblemSolverConfig) -> None:
             f"at temperature 0 all {options.num_samples} samples are the same. Draw one sample, or use a higher "
             "temperature."
         )
-
-
-def _usage(sampling: Sampling, scorer: CachedScorer) -> Usage:
-    drawn = [
-        completion for _, completion in sorted(sampling.completions.items()) if completion.finish_reason != "error"
-    ]
-    paid, prompt_tokens = drawn + sampling.cancelled, drawn[0].num_prompt_tokens
-    return Usage(
-        num_samples=len(drawn),
-        prompt_tokens=prompt_tokens,
-        completion_tokens=sum(completion.num_tokens for completion in paid),
-        evaluator_tokens=scorer.num_tokens,
-        evaluator_calls=scorer.num_calls,
-        reasoning_tokens=sum(completion.num_reasoning_tokens or 0 for completion in paid),
-        num_cancelled=len(sampling.cancelled),
-        cancelled_tokens=sum(completion.num_tokens for completion in sampling.cancelled),
-        is_estimated=any(completion.is_estimated for completion in paid),
-        sent_prompt_tokens=sum(c.num_prompt_tokens or prompt_tokens for c in paid if not c.is_prompt_shared)
-        + sum(c.num_reread_tokens for c in paid),
-        num_cut_off=sum(completion.finish_reason == "length" for completion in drawn),
-    )

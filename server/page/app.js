@@ -52,7 +52,9 @@ function writing(run) {
 
 function sentence(run) {
   const num = run.candidates.size + run.numFailed;
-  const drawn = num + " of " + count(run.settings.n, "sample") + (run.round ? " in round " + run.round : "");
+  const noun = run.stage === "programs" ? "short program" : "sample";
+  const drawn = run.stage === "programs" ? count(num, noun)
+    : num + " of " + count(run.settings.n, noun) + (run.stage ? " in words" : "") + (run.round ? " in round " + run.round : "");
   const [leader] = run.ordered();
   const leading = leader ? "; " + printable(leader.answer).slice(0, 80) + " leads with " + count(run.votes(leader), "vote") : "";
   if (run.phase === "sampling") return drawn + (run.numRunning ? ", " + run.numRunning + " running" : "") + (standing(run) || leading);
@@ -66,7 +68,7 @@ function sentence(run) {
   const numCancelled = run.result.usage.num_cancelled;
   const early = (["decided", "settled"].includes(run.result.stopped) ? ", stopped early because " + why : "") +
     (numCancelled ? "; " + count(numCancelled, "sample") + " cancelled" : "");
-  return "Done: " + count(run.candidates.size, "sample") + ", " + count(run.groups.size, "answer") + failed + early;
+  return "Done: " + count(run.candidates.size, noun) + ", " + count(run.groups.size, "answer") + failed + early;
 }
 
 // Draws new results, at most once per frame. The status text changes less often.
@@ -129,6 +131,7 @@ function take(run, name, data) {
   else if (name === "text") run.write(data);
   else if (name === "running") run.start(data.samples);
   else if (name === "round") run.showRound(data.round);
+  else if (name === "stage") run.startStage(data.stage);
   else if (name === "standing") run.standing = data;
   else if (name === "cancelled") run.drop(data.sample);
   else if (name === "vote") run.phase = "scoring";

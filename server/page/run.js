@@ -17,6 +17,7 @@ export class Run {
     this.hasScores = false;
     this.byReranker = false;
     this.round = 0;
+    this.stage = null; // of the cascade: programs or words
     this.arrived = []; // the samples of all rounds
     this.result = null;
     this.phase = "sampling"; // scoring, done, cancelled, failed
@@ -31,6 +32,12 @@ export class Run {
     const { arrived } = this;
     Object.assign(this, { round, arrived: [], candidates: new Map(), groups: new Map(), unanswered: [], numFailed: 0 });
     for (const candidate of arrived) this.add(candidate);
+  }
+
+  // The programs of a cascade leave the vote when its words begin.
+  startStage(stage) {
+    Object.assign(this, { stage, arrived: [], lanes: new Map() });
+    this.showRound(0);
   }
 
   write({ sample, text }) {
@@ -84,6 +91,7 @@ export class Run {
       this.showRound(this.round);
     }
     this.result = result;
+    this.stage = result.stage ?? null;
     this.phase = "done";
     // A reranker estimates the probability of every answer. Those of the first version put it in place of the scores.
     this.byReranker = result.strategy === "rr.all" && String(result.models.evaluator).startsWith("reranker");

@@ -122,6 +122,10 @@ class JobSampler:
     def has_slots(self) -> bool:
         return has_slots(self.batcher.sampler)
 
+    @property
+    def reasons(self) -> bool:
+        return bool(getattr(self.batcher.sampler, "reasons", False))
+
     def declines(self, question: str) -> str | None:
         """See `quorum.solving.solver.why_declined`."""
         declines = getattr(self.batcher.sampler, "declines", None)

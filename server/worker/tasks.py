@@ -26,6 +26,7 @@ from quorum.solving.events import (
     SampleScored,
     SamplesStarted,
     Solved,
+    StageStarted,
 )
 from quorum.solving.options import SolverOptions
 from quorum.solving.result import cluster_dict
@@ -61,6 +62,9 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
                 live.flush()
                 if isinstance(event, SampleDrawn):
                     failures.append(event.error)
+                elif isinstance(event, StageStarted):
+                    failures.clear()
+                    numbers.clear()
                 name, shown = _as_json(event, problem.text, numbers, options.policy)
                 if chat and isinstance(event, Solved):
                     shown["reply"] = reply_fields(event.reply)
@@ -101,6 +105,8 @@ def _as_json(event: SolverEvent, question: str, numbers: dict[str, int], policy:
             return "running", {"samples": list(samples)}
         case RoundStarted():
             return "round", asdict(event)
+        case StageStarted():
+            return "stage", asdict(event)
         case RaceStanding():
             return "standing", asdict(event)
         case SampleCancelled():

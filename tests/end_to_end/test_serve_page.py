@@ -648,3 +648,25 @@ def test_the_page_shows_the_last_round_and_calls_as_text(visiting: Open) -> None
         expect(visit.page.locator(".card .value")).to_have_count(0)
         expect(visit.page.locator("#clusters > *")).to_have_count(1)
         visit.page.close()
+
+
+def test_the_page_says_which_stage_of_the_cascade_answered(visiting: Open) -> None:
+    def reply(body: dict[str, Any]) -> dict[str, Any]:
+        *examples, question = body["messages"]
+        number = 12 if question["content"] == QUESTION else body["seed"]
+        return {"content": f"answer = 25 - {number}" if examples else "\\boxed{7}"}
+
+    with (
+        chat_server.ChatServer(reply).running() as model,
+        chat_server.serving("--generator", model.url, "--method", "cascade", "--n", "3") as url,
+    ):
+        visit = visiting(url.removesuffix("/v1"))
+        visit.ask(QUESTION)
+        visit.done()
+        expect(visit.page.locator(".card .worked")).to_contain_text("25 - 12 = 13")
+        expect(visit.page.locator("#status")).to_have_text("Done: 2 short programs, 1 answer")
+        visit.ask("How many days has a week?")
+        expect(visit.page.locator(".card .value")).to_have_text("7")
+        expect(visit.page.locator(".card")).to_contain_text("solutions in words followed")
+        expect(visit.page.locator("#clusters > *")).to_have_count(1)
+        visit.page.close()

@@ -27,6 +27,11 @@ class Slot:
     number: int
     text: str = ""  # the transcript in its cache
 
+    def fit(self, text: str) -> tuple[bool, int]:
+        """Whether a transcript spares the earlier turns in this cache, such as examples, and how much it finds here."""
+        num_shared, has_earlier_turns = _num_shared(self.text, text), self.text.count("\0") > 2
+        return not has_earlier_turns or num_shared > self.text.index("\0"), num_shared
+
 
 class SlotPool:
     """The free slots of a server. Requests wait for one in the event loop."""
@@ -36,9 +41,9 @@ class SlotPool:
 
     @asynccontextmanager
     async def taken(self, text: str) -> AsyncIterator[Slot]:
-        """The slot that has most of a transcript in its cache."""
+        """The free slot that fits a transcript best."""
         async with self._any_free:
-            slot = max(self._free, key=lambda free: (_num_shared(free.text, text), -free.number))
+            slot = max(self._free, key=lambda free: (free.fit(text), -free.number))
             self._free.remove(slot)
             slot.text = text
             try:

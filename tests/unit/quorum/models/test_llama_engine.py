@@ -59,6 +59,18 @@ def test_a_verdict_reads_no_sample_again_however_many_came_after_it(engine, serv
     assert not list(server.folder.iterdir())
 
 
+def test_other_prompts_do_not_overwrite_cached_examples():
+    pool = slot_pool.SlotPool(2)
+
+    async def slot_for(*turns):
+        async with pool.taken(slot_pool.transcript(turns)) as slot:
+            return slot.number
+
+    examples = ("A first example", "Its reply")
+    chats = [(*examples, "A question"), ("A question",), (*examples, "The next"), ("The next",)]
+    assert [run(slot_for(*chat)) for chat in chats] == [0, 1, 0, 1]
+
+
 def test_samples_without_a_verdict_do_not_fill_the_disk(tmp_path, monkeypatch):
     monkeypatch.setattr(slot_pool, "MAX_SAVED_BYTES", 25)
     saved = slot_pool.SavedCaches()

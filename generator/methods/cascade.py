@@ -1,0 +1,93 @@
+"""The cascade: a few short programs first, and solutions in words only if those are unsure.
+
+A program has a fifth of the tokens, and its arithmetic is exact. This file says how programs are asked for and when
+they are sure; `quorum/solving/cascade.py` draws them.
+
+Source: programs with named steps, arXiv:2211.12588; agreement as the gate of a cascade, arXiv:2310.03094.
+"""
+
+import re
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+
+from quorum.generator.methods.method import Method
+from quorum.models import SamplingParams
+from quorum.models.prompts import NEXT_PROBLEM, SolutionPrompt
+from quorum.problems.templates import PROMPTS
+from quorum.programs.solutions import program_in
+from quorum.programs.worked import WorkedSolution, worked_solution
+from quorum.types import Candidate
+
+CASCADE = Method("cascade", tries_programs=True)
+MAX_PROGRAMS = 4
+LEAD = 2  # votes over all other answers together
+MAX_TOKENS = 140
+HAND_OVER = "answer = None"
+
+_INSTRUCTION = (
+    "Answer each question with a short Python program that sets `answer`. Write one step on each line, and no "
+    f"comments. If the answer is not one number, write only `{HAND_OVER}`.\n\n"
+)
+_EXAMPLES = (  # some chat templates have no system message, so the instruction opens the first turn
+    (
+        _INSTRUCTION + "A baker makes 14 trays of 24 rolls and sells two thirds. How many are left?",
+        "rolls = 14 * 24\nsold = rolls * 2 / 3\nanswer = rolls - sold",
+    ),
+    ("Solve x^2 + x = 12.", HAND_OVER),
+    (
+        "Mia has 5 more than twice as many cards as Ben. Mia has 31. How many cards do they have together?",
+        "ben = (31 - 5) / 2\nanswer = 31 + ben",
+    ),
+    ("A film starts at 7:40 pm and lasts 95 minutes. When does it end?", HAND_OVER),
+    (
+        "A pump moves 40 litres a minute. It runs 3 hours a day, but half as long on Sunday. How much is that a week?",
+        "litres_per_hour = 40 * 60\nweek_hours = 6 * 3 + 3 / 2\nanswer = litres_per_hour * week_hours",
+    ),
+    ("Is $20 enough for 3 tickets at $7?", HAND_OVER),
+    (
+        "A sofa costs $1,084.50 after a discount of 35%. How much was the discount?",
+        "full_price = 1084.50 / (1 - 0.35)\nanswer = round(full_price - 1084.50, 2)",
+    ),
+)
+
+
+def program_prompt(prompt: SolutionPrompt) -> SolutionPrompt:
+    """The prompt for programs. A generator that writes them anyway keeps its own."""
+    if prompt.solutions == "programs":
+        return prompt
+    return SolutionPrompt(chat=PROMPTS["problem"], system=prompt.system, examples=_EXAMPLES, solutions="programs")
+
+
+def program_params(params: SamplingParams, *, reasons: bool) -> SamplingParams:
+    """Keep programs short, unless the model has to think first."""
+    if reasons:
+        return params
+    stop_strings = tuple(dict.fromkeys((*params.stop_strings, NEXT_PROBLEM)))
+    return replace(params, max_tokens=min(params.max_tokens or MAX_TOKENS, MAX_TOKENS), stop_strings=stop_strings)
+
+
+def read_program(text: str, question: str) -> WorkedSolution | None:
+    """The solution that a reply's program gives; None if it must not vote."""
+    return worked_solution(program_in(text.strip()), given=re.findall(r"\d+(?:\.\d+)?", question))
+
+
+def is_sure(programs: Sequence[Candidate]) -> bool:
+    return _lead(programs) >= LEAD and not _hands_over(programs)
+
+
+def num_to_draw(programs: Sequence[Candidate]) -> int:
+    """The fewest further programs that could be sure; 0 if these are, or if trying on is not worth it."""
+    if programs and (_hands_over(programs) or all(program.answer is None for program in programs)):
+        return 0
+    missing = max(0, LEAD - _lead(programs))
+    return missing if len(programs) + missing <= MAX_PROGRAMS else 0
+
+
+def _lead(programs: Sequence[Candidate]) -> int:
+    votes = Counter(program.answer for program in programs if program.answer is not None)
+    return 2 * max(votes.values(), default=0) - votes.total()
+
+
+def _hands_over(programs: Sequence[Candidate]) -> bool:
+    return any(HAND_OVER in program.generation for program in programs)

@@ -1,0 +1,116 @@
+"""The cascade, through Python, commands and the server."""
+
+import json
+
+import pytest
+
+import quorum
+from quorum.cli import main
+from quorum.errors import InputError, Unavailable
+from quorum.generator.methods.cascade import HAND_OVER
+from quorum.models.scripted import ScriptedEngine
+from quorum.solving.events import SampleCancelled, SampleDrawn, StageStarted
+from tests.chat_server import ChatServer, serving
+from tests.unit.generator.methods.test_python import post
+
+QUESTION = "A bag has 4 red and 8 blue marbles. How likely is a red one?"
+RIGHT, WRONG, BROKEN = "marbles = 4 + 8\nanswer = 4 / marbles", "answer = 4 / 8", "answer = 4 / marbls"
+
+
+def writing(*programs):
+    """A model that writes these programs in turn, and then goes down."""
+    left = list(programs)
+
+    def reply(prompt, seed):
+        if HAND_OVER not in prompt:
+            return f"Try {seed}: \\boxed{{7}}"
+        if not left:
+            raise Unavailable("the server is down.")
+        return left.pop(0)
+
+    return ScriptedEngine(reply)
+
+
+@pytest.mark.parametrize(
+    "programs",
+    [(RIGHT, RIGHT), (RIGHT, BROKEN, RIGHT), (WRONG, RIGHT, RIGHT, RIGHT), (f"```python\n{RIGHT}\n```", f" {RIGHT}")],
+)
+def test_programs_that_are_sure_give_the_answer(programs):
+    solved = quorum.Solver(writing(*programs), n=3, method="cascade").solve(QUESTION)
+    assert (solved.answer, solved.as_dict()["stage"], solved.degraded) == ("1/3", "programs", False)
+    assert solved.solution.startswith("Marbles: 4 + 8 = 12\nAnswer: 4 ÷ 12 = 1/3")
+    assert solved.usage.completion_tokens == len(" ".join(programs).split())
+    assert "Short programs gave this answer" in str(solved)
+
+
+@pytest.mark.parametrize("stop", [None, "race"])
+@pytest.mark.parametrize(
+    "programs",
+    [
+        (BROKEN, BROKEN),
+        ("answer = 5", "answer = 5"),
+        (RIGHT, HAND_OVER),
+        (RIGHT, WRONG, RIGHT, BROKEN),
+        (RIGHT, BROKEN, WRONG),
+        ("answer = 10" + " +10" * 150,) * 2,
+    ],
+    ids=["broken", "stated", "handed over", "disputed", "hopeless", "cut off"],
+)
+def test_otherwise_the_usual_samples_follow_and_all_tokens_count(programs, stop):
+    plain = quorum.Solver(writing(), n=3, stop=stop).solve(QUESTION)
+    *events, last = quorum.Solver(writing(*programs), n=3, stop=stop, method="cascade").events(QUESTION)
+    solved, drawn = last.solution, [event.candidate for event in events if isinstance(event, SampleDrawn)]
+    assert (solved.candidates, solved.stage, solved.degraded) == (plain.candidates, "words", False)
+    assert "stage" not in plain.as_dict()
+    assert [event.stage for event in events if isinstance(event, StageStarted)] == ["programs", "words"]
+    assert [e.sample for e in events if isinstance(e, SampleCancelled)] == list(range(3, 3 + len(programs)))
+    assert solved.usage.completion_tokens == sum(candidate.num_tokens for candidate in drawn)
+
+
+def test_an_outage_keeps_what_has_arrived():
+    solved = quorum.Solver(writing(RIGHT), n=3, method="cascade").solve(QUESTION)
+    assert (solved.answer, solved.degraded) == ("1/3", True)
+    assert "not confirmed" in str(solved)
+    with pytest.raises(Unavailable):
+        quorum.Solver(writing(), n=3, method="cascade").solve(QUESTION)
+
+
+def test_greedy_programs_cannot_confirm_each_other():
+    assert quorum.Solver(writing(RIGHT, RIGHT), n=1, temperature=0, method="cascade").solve(QUESTION).answer == "7"
+
+
+@pytest.mark.parametrize(("options", "message"), [({"max_risk": 0.1}, "cascade"), ({"rounds": 2}, "one round")])
+def test_options_that_do_not_apply_are_refused(options, message):
+    with pytest.raises(InputError, match=message):
+        quorum.Solver(writing(), n=3, method="cascade", **options).solve(QUESTION)
+
+
+@pytest.fixture
+def server():
+    with ChatServer(lambda body: {"content": RIGHT if len(body["messages"]) > 1 else "\\boxed{7}"}).running() as chat:
+        yield chat
+
+
+@pytest.mark.slow
+def test_solve_grades_a_file_and_sample_points_to_it(server, tmp_path, capsys):
+    (problems := tmp_path / "problems.jsonl").write_text(json.dumps({"problem": QUESTION, "answer": "\\frac13"}))
+    options = ["--generator", server.url, "--method", "cascade", "-o", str(output := tmp_path / "out.jsonl")]
+    assert main(["sample", str(problems), *options]) == 2
+    assert "quorum solve --input" in capsys.readouterr().err
+    assert main(["solve", "-i", str(problems), *options]) == 0
+    assert json.loads(output.read_text()).items() >= {"correct": True, "stage": "programs"}.items()
+
+
+@pytest.mark.slow
+def test_the_server_tries_programs_except_in_chats(server):
+    with serving("--generator", server.url, "--method", "cascade", "--n", "3") as url:
+        solved = post(f"{url}/solve", {"question": QUESTION})
+        assert (solved["answer"], solved["stage"]) == ("1/3", "programs")
+        chat = post(
+            f"{url}/v1/chat/completions", {"model": "quorum", "messages": [{"role": "user", "content": QUESTION}]}
+        )
+        assert chat["choices"][0]["message"]["content"] == "\\boxed{7}"
+        replies = iter([{"content": RIGHT}])
+        server.reply = lambda body: next(replies, {"content": RIGHT, "hangs": True})
+        late = post(f"{url}/solve", {"question": QUESTION, "seed": 1, "timeout_s": 3})
+        assert (late["answer"], late["degraded"]) == ("1/3", True)
