@@ -124,6 +124,7 @@ def this_process() -> Process:
         has_bf16 = torch.cuda.is_bf16_supported(including_emulation=False)
         os.environ.setdefault("CUBLAS_WORKSPACE_CONFIG", ":4096:8")
         torch.use_deterministic_algorithms(True, warn_only=True)
+        torch.backends.cuda.enable_cudnn_sdp(False)  # it plans anew for each shape, and nearly every pass has another
     else:
         os.environ.setdefault("DS_ACCELERATOR", "cpu")
     if num_ranks > 1:

@@ -92,9 +92,14 @@ class Session:
         return WIDTH if self.dtype == torch.bfloat16 and not self.process.has_gpu else 1
 
     def autocast(self) -> AbstractContextManager[None]:
-        """The context for forward passes. With DeepSpeed the weights themselves are bf16, so it does nothing."""
+        """The context for forward passes. With DeepSpeed the weights themselves are bf16, so it does nothing.
+
+        Only blocks without gradients cache their cast weights. In others, PyTorch 2.9 and earlier would reuse the
+        copies of a pass under `no_grad`, which have no gradient (pytorch/pytorch#165068).
+        """
         enabled = self.dtype == torch.bfloat16 and self.deepspeed is None
-        return torch.autocast(self.process.device.type, torch.bfloat16, enabled=enabled)
+        caches = not torch.is_grad_enabled()
+        return torch.autocast(self.process.device.type, torch.bfloat16, enabled=enabled, cache_enabled=caches)
 
 
 def run_settings(run: RunSection, process: Process) -> RunSection:

@@ -26,3 +26,13 @@ def test_only_a_process_that_succeeded_waits_for_the_others_at_exit(monkeypatch:
                 raise error
         processes._disconnect()
     assert calls == [1, 2, 130, "left the group"]
+
+
+def test_training_on_a_gpu_turns_off_cudnn_attention(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("cuda.is_available", "cuda.set_device", "cuda.is_bf16_supported", "use_deterministic_algorithms"):
+        monkeypatch.setattr(f"torch.{name}", lambda *_, **__: True)
+    monkeypatch.setattr(processes, "check_gpus", lambda: None)
+    monkeypatch.setenv("CUBLAS_WORKSPACE_CONFIG", ":4096:8")
+    torch.backends.cuda.enable_cudnn_sdp(True)
+    assert processes.this_process().has_gpu
+    assert not torch.backends.cuda.cudnn_sdp_enabled()
