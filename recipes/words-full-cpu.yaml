@@ -1,7 +1,7 @@
 # The whole method on two cores of a CPU: SSFT, self-sampling, a calibrated evaluator, and the generator again.
 #   quorum train sequential --config words-full-cpu -o runs/words
 # The epochs of SSFT, the temperatures, and the evaluator's data and loss were tuned on validation problems.
-# docs/results.md has what each stage gains.
+# Expect about 36% right answers after SSFT, and 43% from the weighted vote, in under three hours (docs/results.md).
 # Most of the problems are ASDiv's, whose licence excludes commercial use.
 generator:
   model: {from: HuggingFaceTB/SmolLM2-135M}

@@ -1,6 +1,7 @@
-# ReST-EM (arXiv:2312.06585) on two cores of a CPU; docs/results.md has what it gains:
+# ReST-EM (arXiv:2312.06585) on two cores of a CPU; lab/studies/words/README.md has what it gains:
 #   quorum train self-training --config words-rest-em-cpu -o runs/words-rest-em
 # Apart from four examples in the base model's prompt, it learns from expected answers, without reference solutions.
+# Expect greedy accuracy to rise from 14% to about 34%, in 80 minutes.
 # Most of the problems are ASDiv's, whose licence excludes commercial use.
 method: rest-em
 model: HuggingFaceTB/SmolLM2-135M

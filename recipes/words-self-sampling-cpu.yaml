@@ -2,6 +2,7 @@
 #   quorum train self-sampling --config words-self-sampling-cpu -o runs/self-sampling
 #   quorum train self-sampling --config words-self-sampling-cpu --set objective=mle -o runs/mle
 #   quorum compare runs/self-sampling/evaluations runs/mle/evaluations
+# Expect some 350 new correct programs, and no significant difference in accuracy between the two runs.
 # Most of the problems are ASDiv's, whose licence excludes commercial use.
 model: {from: HuggingFaceTB/SmolLM2-135M}
 lora: {rank: 32, alpha: 32}

@@ -1,6 +1,7 @@
-# Training in sequence (arXiv:2310.10047) on two cores of a CPU; docs/results.md has what it gains:
+# Training in sequence (arXiv:2310.10047) on two cores of a CPU; lab/studies/words/README.md has what it gains:
 #   quorum train sequential --config words-sequential-cpu -o runs/words
 # The model learns to answer short word problems with programs such as `answer=86-49`, which take few tokens.
+# Expect the weighted vote to beat the majority vote by about four points.
 # Most of the problems are ASDiv's, whose licence excludes commercial use.
 generator:
   model: {from: HuggingFaceTB/SmolLM2-135M}

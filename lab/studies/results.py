@@ -1,4 +1,4 @@
-"""Compare ways to choose an answer on real solutions, and print the tables in docs/results.md.
+"""Compare ways to choose an answer on real solutions, and print the tables in lab/studies/README.md.
 
     python -m lab.studies.results
 

@@ -1,4 +1,4 @@
-"""The tables in docs/results.md."""
+"""The tables in lab/studies/README.md."""
 
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -7,7 +7,7 @@ import pytest
 
 from lab.studies.results import programs, trained
 
-PAGE = Path(__file__).parents[3] / "docs" / "results.md"
+PAGE = Path(__file__).parents[3] / "lab" / "studies" / "README.md"
 
 
 @pytest.mark.parametrize("table", [trained, programs])
