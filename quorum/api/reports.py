@@ -17,12 +17,14 @@ from quorum.api.sample_data import (
     listed,
     with_options,
 )
-from quorum.errors import InputError, explained_imports, unknown
+from quorum.api.training_runs import follow_run
+from quorum.errors import explained_imports, unknown
 from quorum.reranking.display import markup
 from quorum.reranking.display.names import metric_names, title
 from quorum.reranking.display.numbers import counted
 from quorum.reranking.estimators.estimates import Estimate, Metric
-from quorum.reranking.grading.grade import Graded
+from quorum.reranking.grading.grade import Graded, with_enough_samples
+from quorum.reranking.grading.run_rows import RunRows
 from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.measuring import selectors_need_texts
 from quorum.reranking.report.comparison import (
@@ -32,7 +34,7 @@ from quorum.reranking.report.comparison import (
     compare_runs,
     comparison_blocks,
 )
-from quorum.reranking.report.figures import accuracy_by_samples
+from quorum.reranking.report.figures import accuracy_by_samples, accuracy_by_step
 from quorum.reranking.report.folder import write_folder
 from quorum.reranking.report.markdown import report_blocks, to_markdown
 from quorum.reranking.report.report import Report, build_report, estimate_all
@@ -87,7 +89,8 @@ class SampleReport(Report):
         return to_markdown(self).rstrip()
 
     def _repr_html_(self) -> str:
-        charts = "".join(f'<div style="max-width: 48em">{figure.svg}</div>' for figure in accuracy_by_samples(self))
+        figures = accuracy_by_step(self) + accuracy_by_samples(self)
+        charts = "".join(f'<div style="max-width: 48em">{figure.svg}</div>' for figure in figures)
         return markup.to_html(report_blocks(self)) + charts
 
 
@@ -148,6 +151,8 @@ def report(
 ) -> SampleReport:
     """Measure the accuracy of single samples, majority voting and reranking.
 
+    For a training run, `training` has the accuracy and reward of each step, and all else describes the last step.
+
     Args:
         data: samples with expected answers. One or more paths, a list of dicts, a pandas DataFrame or a
             `datasets.Dataset`.
@@ -165,16 +170,19 @@ def report(
         InputError: the data cannot be read, or a problem has no expected answer.
     """
     check_options(report, options)
-    samples = grade_samples(
-        data,
-        page_bytes=sys.maxsize if selectors_need_texts() else round(page_mb * MIB),
-        excerpts=True,
-        checksums=checksums,
-        progress=progress,
-        allow_rounds=True,
-        **options,
-    )
-    graded, num_excluded = _with_enough_samples(samples.graded, min_samples)
+    with RunRows((options.get("fields") or {}).get("reward")) as run:
+        samples = grade_samples(
+            data,
+            page_bytes=sys.maxsize if selectors_need_texts() else round(page_mb * MIB),
+            excerpts=True,
+            checksums=checksums,
+            progress=progress,
+            allow_rounds=True,
+            run=run,
+            **options,
+        )
+        training = follow_run(run, samples, min_samples=min_samples, seed=seed)
+    graded, num_excluded = with_enough_samples(samples.graded, min_samples)
     num_unused = samples.graded.num_samples - graded.num_samples
     rounds = round_gains(graded.problems, seed=seed) if graded.has_rounds else ()
     graded = replace(graded, problems=tuple(map(first_round, graded.problems))) if rounds else graded
@@ -205,6 +213,7 @@ def report(
             "num_gradings_that_differ": graded.num_disagreements,
             "num_texts_not_kept": graded.num_dropped_texts if page_mb else 0,
             "limit": options.get("limit"),
+            **({"references": str(options["references"])} if options.get("references") else {}),
             "judge": None if graded.judged is None else asdict(graded.judged),
             **samples.extraction,
             "versions": {name: _version(name) for name in VERSIONED},
@@ -215,7 +224,7 @@ def report(
         **settings,
     )
     reading = samples.reading.without(num_unused, f"of problems with fewer than {min_samples}")
-    result = replace(result, reading=reading, rounds=rounds)
+    result = replace(result, reading=reading, rounds=rounds, training=training)
     if options.get("score") is not None:
         result = replace(result, score_quality=None)  # such a number ranks samples, but is not P(correct)
     return SampleReport(
@@ -305,17 +314,6 @@ def _run(
         files=samples.files,
         reading=samples.reading,
     )
-
-
-def _with_enough_samples(graded: Graded, minimum: int) -> tuple[Graded, int]:
-    """The problems with at least `minimum` samples, and the number of the others."""
-    kept = [i for i, problem in enumerate(graded.problems) if len(problem.candidates) >= minimum]
-    if not kept:
-        most = max(len(problem.candidates) for problem in graded.problems)
-        raise InputError(f"no problem has {minimum} samples; the most is {most}. Use --min-samples {most}.")
-    problems, greedy = tuple(graded.problems[i] for i in kept), tuple(graded.greedy[i] for i in kept)
-    num_excluded = len(graded.problems) - len(kept)
-    return replace(graded, problems=problems, greedy=greedy), num_excluded
 
 
 def _models(graded: Graded) -> list[str]:

@@ -3,7 +3,7 @@
 import hashlib
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from functools import partial
 from inspect import signature
 from pathlib import Path
@@ -14,13 +14,15 @@ from quorum.answers.policy import Policy
 from quorum.errors import InputError, unknown
 from quorum.reranking.batch.confidences import has_confidence
 from quorum.reranking.display.numbers import counted
-from quorum.reranking.grading.empty_samples import empty_notes, without_unfinished_end
+from quorum.reranking.grading.empty_samples import empty_notes, noting_missed_answers, without_unfinished_end
 from quorum.reranking.grading.excerpts import QUICK_CHARS
 from quorum.reranking.grading.extract import GradingOptions
 from quorum.reranking.grading.grade import Graded, check_independent, grade_rows
 from quorum.reranking.grading.judge import Judge, default_cache
 from quorum.reranking.grading.misfits import Misfits
+from quorum.reranking.grading.reference_file import with_references
 from quorum.reranking.grading.references import cut_reference_notes, puzzle_notes, rounding_notes
+from quorum.reranking.grading.run_rows import RunRows
 from quorum.reranking.grading.summary import Endings, InputSummary, summarise_input
 from quorum.reranking.report.file_names import PER_PROBLEM, REPORT
 from quorum.samples import ReadCounts, ReadOptions, Row, read_records, read_rows
@@ -29,6 +31,7 @@ from quorum.samples.detection.plain_tables import CONFIRMED
 from quorum.samples.formats.sources import data_files
 from quorum.samples.read import note_if_none_correct
 from quorum.samples.rows import ScoreTransform, StepScore
+from quorum.samples.steps import POOLING
 from quorum.terminal import with_progress
 
 if TYPE_CHECKING:
@@ -111,6 +114,8 @@ class SampleOptions(TypedDict, total=False):
         importer: tool that wrote the files; detected by default.
         records: place of the records in a file that is one JSON object, such as "details.direct".
         fields: names of columns, such as `{"generation": "my_column"}`; by default, common names are recognized.
+            `{"step": "60"}` reads one step of a training run, and `{"step": "none"}` pools all.
+        references: a file of problems, whose expected answers are joined by the question or by id.
         step_score: how the scores of a solution's steps become one score; "last" by default.
         score_transform: converts scores outside [0, 1]; without it they are an error.
         skip_bad_rows: count bad rows instead of stopping at the first.
@@ -130,6 +135,7 @@ class SampleOptions(TypedDict, total=False):
     importer: str | None
     records: str | None
     fields: Mapping[str, str] | None
+    references: str | Path | None
     step_score: StepScore
     score_transform: ScoreTransform | None
     skip_bad_rows: bool
@@ -159,6 +165,7 @@ class GradedSamples:
         policy: which answers are equal.
         extraction: how answers were found.
         reading: which columns were read, and how many records were used.
+        grade: grades other rows in the same way.
     """
 
     graded: Graded
@@ -167,11 +174,12 @@ class GradedSamples:
     policy: Policy
     extraction: dict[str, bool]
     reading: InputSummary
+    grade: Callable[[Iterable[Row]], Graded] = field(compare=False, repr=False)
 
     @property
     def warnings(self) -> list[str]:
         """What to know about the files, besides what `reading` says."""
-        return [warning for warning in read_warnings(self.counts) if not warning.endswith(CONFIRMED)]
+        return [warning for warning in read_warnings(self.counts) if not warning.endswith((CONFIRMED, POOLING))]
 
 
 def grade_samples(
@@ -182,6 +190,7 @@ def grade_samples(
     checksums: bool = True,
     progress: bool = False,
     allow_rounds: bool = False,
+    run: RunRows | None = None,
     **options: Unpack[SampleOptions],
 ) -> GradedSamples:
     """Read samples and grade them.
@@ -194,6 +203,7 @@ def grade_samples(
         checksums: compute the SHA-256 of each file.
         progress: show progress on standard error.
         allow_rounds: accept samples of later rounds, which are not independent.
+        run: takes the rows of all training steps, of which the last is graded. Without it, several are an error.
         options: see SampleOptions.
 
     Raises:
@@ -202,25 +212,35 @@ def grade_samples(
     given: dict[str, Any] = dict(options)
     counts, policy = ReadCounts(), with_options(Policy, given)
     extraction = {"last_number": given.get("last_number", True), "re_extract": given.get("re_extract", False)}
-    reading = GradingOptions.of(with_options(ReadOptions, given), policy=policy, judge=given.get("judge"), **extraction)
+    reading = GradingOptions.of(
+        with_options(ReadOptions, given),
+        policy=policy,
+        judge=given.get("judge"),
+        has_references=given.get("references") is not None,
+        **extraction,
+    )
     paths, records = paths_or_records(data)
     files = sample_files(paths) if paths else []
     read = partial(read_rows, files) if paths else partial(read_records, records)
     misfits, endings = Misfits(), Endings()
-    rows = endings.watch(misfits.watch(without_unfinished_end(read(options=reading, counts=counts), counts)))
+    rows = with_references(read(options=reading, counts=counts, one_step=run is None), given.get("references"), counts)
+    rows = without_unfinished_end(with_progress(rows) if progress else rows, counts)
+    rows = rows if extraction["re_extract"] else noting_missed_answers(rows, counts)
+    rows = endings.watch(misfits.watch(rows if run is None else run.last_step(rows)))
     if reading.score is None:
         rows = _noting_step_scores(_without_joint_scores(rows, counts), counts)
-    graded = grade_rows(
-        with_progress(rows) if progress else rows,
+    grade = partial(
+        grade_rows,
         policy=policy,
         workers=given.get("workers", 1),
         skip_unlabelled=given.get("skip_unlabelled", False),
-        page_bytes=page_bytes,
-        excerpt_chars=QUICK_CHARS if excerpts is True else excerpts,
+        page_bytes=0,
         limit=given.get("limit"),
         judge=load_judge(given["judge"]) if given.get("judge") else None,
         **extraction,
     )
+    graded = grade(rows, page_bytes=page_bytes, excerpt_chars=QUICK_CHARS if excerpts is True else excerpts)
+    num_earlier = 0 if run is None else run.num_earlier
     if 0 < counts.num_rows == counts.num_blank:
         raise InputError(f"{counts.first_blank}. {RENAME}")
     if not allow_rounds:
@@ -239,13 +259,14 @@ def grade_samples(
         ]
     )
     num_graded = sum(len(problem.labels) for problem in graded.problems)
-    if num_graded >= FEWEST_WRONG and not any(any(problem.is_right) for problem in graded.problems):
+    if num_graded >= FEWEST_WRONG and not num_earlier and not any(any(problem.is_right) for problem in graded.problems):
         note_if_none_correct(files, records, reading, counts)
     candidates = (candidate for problem in graded.problems for candidate in problem.candidates)
     if reading.score is not None and all(candidate.score is None for candidate in candidates):
         raise InputError(f"no row has a number in `{reading.score}`. Name another field with --score.")
     facts = tuple(file_facts(file, checksum=checksums) for file in files)
-    return GradedSamples(graded, counts, facts, policy, extraction, summarise_input(graded, counts, reading, endings))
+    summary = summarise_input(graded, counts, reading, endings, num_earlier=num_earlier)
+    return GradedSamples(graded, counts, facts, policy, extraction, summary, grade)
 
 
 def _check_references(graded: Graded) -> None:
@@ -301,7 +322,7 @@ def check_options(function: Callable[..., object], options: Iterable[str]) -> No
 
 def with_options(kind: type[OptionsT], options: Mapping[str, Any]) -> OptionsT:
     """Create an object from the options that it has fields for."""
-    return kind(**{field.name: options[field.name] for field in fields(kind) if field.name in options})
+    return kind(**{each.name: options[each.name] for each in fields(kind) if each.name in options})
 
 
 def listed(values: Any) -> list[Any]:

@@ -68,7 +68,8 @@ def run(args: argparse.Namespace) -> int:
     from quorum.loading.by_name import load_evaluator
     from quorum.models.model_folder import check_kind, existing_folder, is_reranker_file, read_card, write_card
     from quorum.reranking.grading.grade import check_independent, grade_rows
-    from quorum.samples import read_rows
+    from quorum.reranking.grading.reference_file import with_references
+    from quorum.samples import ReadCounts, read_rows
 
     if is_reranker_file(args.evaluator):
         raise InputError(
@@ -83,7 +84,11 @@ def run(args: argparse.Namespace) -> int:
     args.evaluator = existing_folder(str(args.evaluator), "evaluator")
     check_kind(args.evaluator, "evaluator")
     files = sample_files(args.files)
-    rows = list(rows_to_score(read_rows(files, options=read_options(args)), limit=args.limit))
+    counts = ReadCounts()
+    read = with_references(read_rows(files, options=read_options(args), one_step=True), args.references, counts)
+    rows = list(rows_to_score(read, limit=args.limit))
+    for note in counts.notes:
+        print(inert(note), file=sys.stderr)
     if not rows:
         raise InputError(f"{files[0]}: there are no samples.")
     grade = partial(

@@ -41,7 +41,7 @@ def run(args: argparse.Namespace) -> int:
 
     if args.output is not None:
         check_file(args.output)
-        check_not_read([path for path in (args.a, args.b) if path.is_file()], args.output)
+        check_not_read([path for path in (args.a, args.b, args.references) if path and path.is_file()], args.output)
     comparison = compare(
         args.a,
         args.b,

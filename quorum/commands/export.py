@@ -91,7 +91,7 @@ def _add_training_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
-    check_not_read(args.files, args.output, *(seed_files(args.output) if args.output else ()))
+    check_not_read([*args.files, args.references], args.output, *(seed_files(args.output) if args.output else ()))
     counts = ReadCounts()
     if args.to in TRAINING_FORMATS:
         from quorum.models.prompts import SolutionPrompt
@@ -116,7 +116,7 @@ def run(args: argparse.Namespace) -> int:
             print(f"note: {note}", file=sys.stderr)
     else:
         _check_no_training_options(args)
-        rows = read_rows(args.files, options=read_options(args), counts=counts)
+        rows = read_rows(args.files, options=read_options(args), counts=counts, one_step=True)
         num_records, source = EXPORTERS[args.to].write(with_progress(rows), args.output), ""
     print_counts(counts)
     print(f"{counted(num_records, 'record')}{source} written as {args.to}", file=sys.stderr)

@@ -45,18 +45,19 @@ def check_file(path: Path) -> None:
         check_folder(path.absolute().parent)
 
 
-def check_not_read(paths: Sequence[Path], *outputs: Path | None) -> None:
+def check_not_read(paths: Sequence[Path | None], *outputs: Path | None) -> None:
     """Check that no output overwrites an input, even under another name. A pipe or a device may be both.
 
     Args:
-        paths: files, folders, or `-` for standard input, which may come from a file.
+        paths: files, folders, or `-` for standard input, which may come from a file. None is skipped.
         outputs: files; None is standard output.
 
     Raises:
         InputError: an output is also an input, or an input does not exist.
     """
     written = [output for output in outputs if output is not None and output.is_file()]
-    for path in data_files(list(paths)) if written and paths else ():
+    inputs = [path for path in paths if path is not None]
+    for path in data_files(inputs) if written and inputs else ():
         source = STDIN_FILE if path == STDIN else path
         for output in written:
             if source.exists() and output.samefile(source):

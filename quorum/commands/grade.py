@@ -60,7 +60,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> int:
     if args.tests is not None:
         return grade_programs(args)
-    check_not_read(args.files, args.output)
+    check_not_read([*args.files, args.references], args.output)
     counts, grades = ReadCounts(), Counter[str]()
     write_rows(_counted(read_graded(args, counts), grades), args.output)
     print_counts(counts)
@@ -74,10 +74,17 @@ def read_graded(args: argparse.Namespace, counts: ReadCounts) -> Iterator[Row]:
     """Read samples and grade them as `add_grade_arguments` says."""
     from quorum.api.sample_data import load_judge
     from quorum.reranking.grading.extract import GradingOptions
+    from quorum.reranking.grading.reference_file import with_references
     from quorum.reranking.grading.verdicts import graded_rows
 
-    options = GradingOptions.of(read_options(args), policy=policy(args), judge=args.judge, **extraction(args))
-    rows = read_rows(args.files, options=options, counts=counts)
+    options = GradingOptions.of(
+        read_options(args),
+        policy=policy(args),
+        judge=args.judge,
+        has_references=args.references is not None,
+        **extraction(args),
+    )
+    rows = with_references(read_rows(args.files, options=options, counts=counts), args.references, counts)
     return graded_rows(
         rows if args.quiet else with_progress(rows),
         policy=policy(args),
@@ -107,13 +114,15 @@ def grade_programs(args: argparse.Namespace) -> int:
     from quorum.programs.sandbox import check_available
     from quorum.programs.testing import grade_file
 
+    if args.references is not None:
+        raise InputError("with --tests, the unit tests decide the grades. Leave out --references.")
     check_available()
     if args.output is None:
         raise InputError("--tests needs an output file, so that an interrupted run can resume. Add -o FILE.")
     check_file(args.output)
     files, counts = sample_files(args.files), ReadCounts()
     check_not_read([*files, *args.tests], args.output)
-    rows = list(read_rows(files, options=read_options(args), counts=counts))
+    rows = list(read_rows(files, options=read_options(args), counts=counts, one_step=True))
     programs = _programs(rows, {problem.id: problem for problem in read_problems(args.tests)})
     progress = Progress(len(programs), "programs", doing="testing", quiet=args.quiet)
     with progress:

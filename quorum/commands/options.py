@@ -69,13 +69,13 @@ class _AddField(argparse.Action):
         setattr(namespace, self.dest, {**(getattr(namespace, self.dest) or {}), ours: theirs})
 
 
-def add_field_argument(parser: "argparse.ArgumentParser | argparse._ArgumentGroup") -> None:
+def add_field_argument(parser: "argparse.ArgumentParser | argparse._ArgumentGroup", *, more_help: str = "") -> None:
     parser.add_argument(
         "--field",
         dest="fields",
         action=_AddField,
         metavar="OURS=THEIRS",
-        help="name of a field in the files, such as problem=question; repeatable (default: common names)",
+        help="name of a field in the files, such as problem=question; repeatable (default: common names)" + more_help,
     )
 
 
@@ -89,7 +89,7 @@ def add_read_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="TOOL",
         help=f"tool that wrote the files (default: detected): {', '.join(IMPORTERS)}",
     )
-    add_field_argument(group)
+    add_field_argument(group, more_help=". step=60 reads one step of a training run, and step=none pools all")
     group.add_argument(
         "--records",
         metavar="PLACE",
@@ -162,6 +162,12 @@ def add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     )
     group.add_argument(
         "--re-extract", action="store_true", help="extract answers again from rows that have a predicted_answer"
+    )
+    group.add_argument(
+        "--references",
+        type=Path,
+        metavar="FILE",
+        help="problems whose expected answers are joined to the samples, by the question or by id",
     )
     add_read_arguments(parser)
     parser.add_argument("--workers", type=positive, metavar="W", help="number of processes (default: one per core)")

@@ -52,7 +52,7 @@ def run(args: argparse.Namespace) -> int:
         check_folder(args.output)
     files = sample_files(args.files)
     if args.output is not None:
-        check_not_read(files, *(args.output / name for name in NAMES))
+        check_not_read([*files, args.references], *(args.output / name for name in NAMES))
     found = report(
         files,
         k=args.k,

@@ -81,7 +81,7 @@ def run(args: argparse.Namespace) -> int:
         "precision": scoring_precision(args.evaluator, args.precision, device=args.device, output=output),
         "calibration": _calibration(args),
     }
-    read = read_rows(files, options=read_options(args), counts=counts)
+    read = read_rows(files, options=read_options(args), counts=counts, one_step=True)
     with StoredRows(rows_to_score(read, limit=args.limit, output=output), output=output) as rows:
         messages, has_failed = _score(args, rows, output, settings=settings, part=part)
     if not args.quiet:

@@ -2,9 +2,10 @@
 
 import contextlib
 import itertools
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -32,6 +33,7 @@ from quorum.samples.rows import (
     ScoreRange,
     Transform,
 )
+from quorum.samples.steps import Steps, step_of, without_run_fields
 
 Records = Callable[[Path], Iterator[tuple[int, Raw]]]  # file to its records, each with its line
 MAX_TRIED_BYTES, MAX_TRIED_ROWS = 32 << 20, 50_000  # of a file with a bad row, to see whether skipping helps
@@ -39,7 +41,11 @@ NO_SAMPLE = "Skipped the {} record, which has none of the columns that the other
 
 
 def read_rows(
-    paths: Sequence[Path], *, options: ReadOptions = DEFAULT_OPTIONS, counts: ReadCounts | None = None
+    paths: Sequence[Path],
+    *,
+    options: ReadOptions = DEFAULT_OPTIONS,
+    counts: ReadCounts | None = None,
+    one_step: bool = False,
 ) -> Iterator[Row]:
     """Read files of samples as canonical rows. Streams: only one record per open file is in memory.
 
@@ -47,29 +53,39 @@ def read_rows(
     and their rows come problem by problem.
 
     Two equal rows with the same key (id, sample) count as one; lm-evaluation-harness, for example, repeats rows for
-    each filter. Two different rows with the same key are an error.
+    each filter. Two different rows with the same key are an error. In a training run, each step has its own keys.
 
     Args:
         paths: files, folders (all data files in them, sorted), or `-` for standard input.
         options: see ReadOptions.
         counts: updated as rows are consumed.
+        one_step: refuse samples of several training steps, because the caller would let them vote together.
 
     Raises:
         InputError: immediately, for a bad path or option.
         RowError: while rows are consumed, at the first bad row, unless `options.skip_bad_rows`.
     """
     counts = ReadCounts() if counts is None else counts
-    return distinct_rows(placed_rows(paths, options=options, counts=counts), options=options, counts=counts)
+    rows = placed_rows(paths, options=options, counts=counts, one_step=one_step)
+    return distinct_rows(rows, options=options, counts=counts)
 
 
 def read_records(
-    records: Sequence[Mapping[str, Any]], *, options: ReadOptions = DEFAULT_OPTIONS, counts: ReadCounts | None = None
+    records: Sequence[Mapping[str, Any]],
+    *,
+    options: ReadOptions = DEFAULT_OPTIONS,
+    counts: ReadCounts | None = None,
+    one_step: bool = False,
 ) -> Iterator[Row]:
     """Like `read_rows`, for records in memory. Error messages call the first record "row 1 of the data"."""
     counts = ReadCounts() if counts is None else counts
     check_options(options)
     rows = _transformed_rows(
-        [IN_MEMORY], options, counts, lambda _: ((i, dict(record)) for i, record in enumerate(records, 1))
+        [IN_MEMORY],
+        options,
+        counts,
+        lambda _: ((i, dict(record)) for i, record in enumerate(records, 1)),
+        one_step=one_step,
     )
     return distinct_rows(rows, options=options, counts=counts)
 
@@ -82,10 +98,12 @@ def note_if_none_correct(
     if path.is_file() or not paths:
         ahead = raw_records(path) if paths else ((i, dict(record)) for i, record in enumerate(records, 1))
         with contextlib.suppress(InputError):
-            counts.add_notes([advice_if_none_correct(path, ahead, options)])
+            counts.add_notes([advice_if_none_correct(path, ahead, without_run_fields(options))])
 
 
-def placed_rows(paths: Sequence[Path], *, options: ReadOptions, counts: ReadCounts) -> Iterator[tuple[Row, Place]]:
+def placed_rows(
+    paths: Sequence[Path], *, options: ReadOptions, counts: ReadCounts, one_step: bool = False
+) -> Iterator[tuple[Row, Place]]:
     """Like `read_rows`, but yields each row with its place and keeps duplicates."""
     check_options(options)
     files = data_files([Path(path) for path in paths])
@@ -93,7 +111,7 @@ def placed_rows(paths: Sequence[Path], *, options: ReadOptions, counts: ReadCoun
         raise InputError(
             "--score-transform minmax reads its input twice, so it cannot read standard input. Name a file."
         )
-    return _transformed_rows(files, options, counts)
+    return _transformed_rows(files, options, counts, one_step=one_step)
 
 
 def _transformed_rows(
@@ -101,6 +119,8 @@ def _transformed_rows(
     options: ReadOptions,
     counts: ReadCounts,
     records: Records | None = None,
+    *,
+    one_step: bool,
 ) -> Iterator[tuple[Row, Place]]:
     """Read the files, after a first pass that finds the range of the scores if the transform needs it."""
     with Archives() as archives:
@@ -113,7 +133,7 @@ def _transformed_rows(
         else:
             transform = TRANSFORMS[options.score_transform]
         try:
-            yield from _Reader(options, counts, transform, records).rows(files)
+            yield from _Reader(options, counts, transform, records).rows(files, one_step=one_step)
         except RowError as error:
             if not isinstance(error, UnclearFile):
                 error.arguments = _options_to_skip(error.path, options, transform)
@@ -162,8 +182,9 @@ def distinct_rows(rows: Iterable[tuple[Row, Place]], *, options: ReadOptions, co
             except ValueError as error:
                 _reject(_unwritable((path, line), error), options, counts)
                 continue
+            name = row.id if (step := step_of(row)) is None else f"{row.id}\0{step}"
             while True:
-                seen, file, first_line = keys.add(row.key, content=content, file=numbers[path], line=line)
+                seen, file, first_line = keys.add((name, row.sample), content=content, file=numbers[path], line=line)
                 if seen is not Seen.CONFLICT or None in (row.model, models[file]) or _writer(row) == models[file]:
                     break
                 row = row.model_copy(update={"sample": row.sample + OTHER_MODEL})
@@ -241,7 +262,8 @@ class _Reader:
         transform: Transform,
         records: Records,
     ) -> None:
-        self._detect = Detector(options)
+        self._detect = Detector(without_run_fields(options))
+        self._detect_run = Detector(without_run_fields(options), is_run=True)
         self._options = options
         self._counts = counts
         chosen = ScoreConverter(step_score=options.step_score, transform=transform)
@@ -249,25 +271,28 @@ class _Reader:
         self._ranked_by = None if options.score == "reward_model_score" else options.score
         self._scores = chosen if self._ranked_by is None else ScoreConverter(step_score="last", transform=lambda _: 0.0)
         self._keeps_scores = transform is TRANSFORMS[None]
-        self._samples: dict[str, int] = {}
-        self._ids: dict[str, str] = {}
+        self._shared = defaultdict[float | None, Numbering](Numbering)  # by all files, for each step
         self._raw_records = records
 
-    def rows(self, files: list[Path]) -> Iterator[tuple[Row, Place]]:
+    def rows(self, files: list[Path], *, one_step: bool = False) -> Iterator[tuple[Row, Place]]:
+        steps = Steps(files, self._options.fields or {}, one_step=one_step)
         groups: dict[Path, list[Path]] = {}
         for path in files:
             groups.setdefault(group_of(path), []).append(path)
         for group in groups.values():
             if len(group) > 1 and any(self._importer_of(path) is NEMO_SKILLS for path in group):
-                yield from self._seed_files(group)
+                yield from self._seed_files(group, steps)
             else:
                 for path in group:
-                    yield from self._file(path)
+                    yield from self._file(path, steps)
+        steps.finish(self._counts)
         self._counts.has_step_scores = self._chosen_scores.has_seen_steps
 
-    def _file(self, path: Path) -> Iterator[tuple[Row, Place]]:
-        records = self._records(path)
-        found = self._detect(path, records)
+    def _file(self, path: Path, steps: Steps) -> Iterator[tuple[Row, Place]]:
+        records = steps.open(path, self._records(path))
+        found = (self._detect_run if steps.is_run else self._detect)(path, records)
+        if steps.column is None:  # the records may be a table inside the file's only object
+            steps.find_column(iter(found.ahead))
         importer = found.reader
         self._counts.add_notes(found.notes)
         if importer is not None:
@@ -275,14 +300,16 @@ class _Reader:
         if isinstance(importer, TableLayout) and importer.names not in self._counts.layouts:
             self._counts.layouts.append(importer.names)
             self._counts.unread_columns = self._counts.unread_columns or list(importer.unread)
-        numbering = Numbering(samples=self._samples, ids=self._ids)
+        numbering = cache(lambda step: Numbering(samples=self._shared[step].samples, ids=self._shared[step].ids))
         held: RowError | None = None  # about a record without samples, which may be the last one
         for number, (line, raw) in enumerate(itertools.chain(found.ahead, records)):
             if held is not None:
                 self._reject(held)
                 held = None
+            step = steps.of(raw)
+            origin = Origin(path, line, number, self._scores, numbering(step))
             try:
-                rows = self._converted(raw, importer, Origin(path, line, number, self._scores, numbering))
+                rows = self._converted(raw, importer, origin)
             except RowError as error:
                 is_foreign = _is_foreign(raw, importer, error)
                 self._counts.add_record(0 if is_foreign else None)
@@ -293,18 +320,19 @@ class _Reader:
                 else:
                     self._counts.add_notes([NO_SAMPLE.format("first")])
             else:
-                self._counts.add_record(len(rows))
-                for row in rows:
-                    yield row, (path, line)
+                if not rows or steps.accepts(step, (path, line)):
+                    self._counts.add_record(len(rows))
+                    for row in steps.marked(rows, step, origin):
+                        yield row, (path, line)
         if held is not None:
             self._counts.add_notes([NO_SAMPLE.format("last")])
 
-    def _seed_files(self, paths: list[Path]) -> Iterator[tuple[Row, Place]]:
+    def _seed_files(self, paths: list[Path], steps: Steps) -> Iterator[tuple[Row, Place]]:
         """Read one NeMo-Skills run, a file per seed, in lockstep. The greedy run becomes the last sample."""
         paths = sorted(paths, key=lambda path: (seed_of(path) is None, seed_of(path)))
         greedy_sample = max(seed_of(path) or 0 for path in paths) + 1
-        numbering = Numbering(samples=self._samples)
-        sources = [self._records(path) for path in paths]
+        numbering = cache(lambda step: Numbering(samples=self._shared[step].samples))
+        sources = [steps.open(path, self._records(path)) for path in paths]
         self._counts.importers.update({str(path): NEMO_SKILLS.name for path in paths})
         ended: set[Path] = set()
         for number in itertools.count():
@@ -317,8 +345,10 @@ class _Reader:
                 self._reject(ends_early(path, lines[0][:2], number))
             first: tuple[Row, Place] | None = None
             for path, line, raw in lines:
+                step = steps.of(raw)
+                origin = Origin(path, line, number, self._scores, numbering(step))
                 try:
-                    (row,) = self._converted(raw, NEMO_SKILLS, Origin(path, line, number, self._scores, numbering))
+                    (row,) = self._converted(raw, NEMO_SKILLS, origin)
                     if seed_of(path) is None:
                         row = row.model_copy(update={"sample": greedy_sample, "temperature": 0.0})
                     first = first or (row, (path, line))
@@ -327,8 +357,9 @@ class _Reader:
                     self._counts.add_record(None)
                     self._reject(error)
                 else:
-                    self._counts.add_record(1)
-                    yield row, (path, line)
+                    if steps.accepts(step, (path, line)):
+                        self._counts.add_record(1)
+                        yield steps.marked([row], step, origin)[0], (path, line)
 
     def _converted(self, raw: Raw, importer: RecordReader | None, origin: Origin) -> list[Row]:
         """All rows of a record. One bad sample makes the whole record bad."""

@@ -143,7 +143,7 @@ def _resamples(num_problems: int, seed: int) -> Iterator[FloatArray]:
         yield times.reshape(rows, num_problems).astype(np.float64)
 
 
-Test = Literal["mcnemar-exact", "sign-flip-exact", "sign-flip-monte-carlo"]
+Test = Literal["mcnemar-exact", "sign-flip-exact", "sign-flip-monte-carlo", "permutation"]
 Verdict = Literal["better", "worse", "tied"]
 
 ALPHA = 0.05
@@ -153,7 +153,7 @@ NUM_FLIPS = 9_999
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """Two strategies or runs on the same problems.
+    """Two strategies or runs, usually on the same problems.
 
     Attributes:
         difference: mean(a) - mean(b).
@@ -210,6 +210,20 @@ def compare(a_values: npt.ArrayLike, b_values: npt.ArrayLike, *, seed: int = 0) 
     is_binary = bool(np.isin(a_P, (0.0, 1.0)).all() and np.isin(b_P, (0.0, 1.0)).all())
     p_value, test = _mcnemar(differences_P) if is_binary else _sign_flip(differences_P, seed)
     return Comparison(float(differences_P.mean()), *_difference_interval(differences_P, seed), p_value, test)
+
+
+def compare_unpaired(a_P: FloatArray, b_P: FloatArray, *, seed: int = 0) -> Comparison:
+    """Compare the means of two different sets of problems, by a permutation test and a bootstrap of each set."""
+    difference, pooled_P = float(a_P.mean() - b_P.mean()), np.concatenate([a_P, b_P])
+    differences_B = _resampled_means(columns(a_P), seed) - _resampled_means(columns(b_P), seed + 1)
+    low, high = np.quantile(differences_B, [TAIL, 1 - TAIL]).tolist()
+    if high - low < ROUNDING:  # no value varies, but up to this share of other problems may
+        share = wilson_interval(0, min(len(a_P), len(b_P)))[1]
+        low, high = (difference + share * (end * max(1.0, abs(difference)) - difference) for end in (-1, 1))
+    stream, centered_P = np.random.default_rng(seed), pooled_P - pooled_P.mean()
+    seen = abs(centered_P[: len(a_P)].sum()) - ROUNDING * len(pooled_P)
+    num_as_large = sum(bool(abs(stream.permutation(centered_P)[: len(a_P)].sum()) >= seen) for _ in range(NUM_FLIPS))
+    return Comparison(difference, low, high, (num_as_large + 1) / (NUM_FLIPS + 1), "permutation")
 
 
 def compare_all(
@@ -293,8 +307,8 @@ def _difference_interval(differences_P: FloatArray, seed: int) -> tuple[float, f
     if differences_P.min() < differences_P.max():
         low, high = bootstrap_interval(differences_P, seed=seed)
         return float(low), float(high)
-    num_problems, size = len(differences_P), min(1.0, abs(float(differences_P[0])))
-    near, far = wilson_interval(size * num_problems, num_problems)
+    num_problems, size = len(differences_P), abs(float(differences_P[0]))
+    near, far = (max(1.0, size) * end for end in wilson_interval(min(1.0, size) * num_problems, num_problems))
     if size == 0:
         return -far, far
     return (near, far) if differences_P[0] > 0 else (-far, -near)

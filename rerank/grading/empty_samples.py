@@ -1,12 +1,15 @@
-"""Samples without a text and without an answer: requests that failed, or that a run never made."""
+"""Samples without an answer: requests that failed or were never made, and answers that another tool missed."""
 
 from collections.abc import Iterable, Iterator
 
+from quorum.answers import read_sample
+from quorum.reranking.display.numbers import counted
 from quorum.reranking.grading.grade import Graded
 from quorum.samples.rows import ReadCounts, Row
 
 MIN_SHARE = 0.25  # of the samples
 MIN_EMPTY, MIN_UNFINISHED = 3, 10
+MAX_TRIED = 200  # texts of rows without an answer
 MAX_HELD = 100_000  # rows
 
 
@@ -32,6 +35,25 @@ def _is_empty(row: Row) -> bool:
     """Whether nothing shows that a model was asked."""
     has_text = row.generation or row.predicted_answer or (row.model_extra or {}).get("reasoning")
     return not (has_text or row.is_blank) and row.finish_reason is None and row.symbolic_correct is None
+
+
+def noting_missed_answers(rows: Iterable[Row], counts: ReadCounts) -> Iterator[Row]:
+    """The same rows. Adds a note if texts mark an answer although the file says that they have none."""
+    num_missing = num_marked = 0
+    for row in rows:
+        if row.is_extracted and row.generation and not row.own_answer and "language" not in (row.model_extra or {}):
+            num_missing += 1
+            if num_missing <= MAX_TRIED:
+                reading = read_sample(row.generation, finish_reason=row.finish_reason)
+                num_marked += reading.is_marked and reading.answer is not None
+        yield row
+    if num_marked:
+        tried = "them" if num_missing <= MAX_TRIED else f"the first {MAX_TRIED}"
+        note = (
+            f"The answers are those in the file, which has none for {counted(num_missing, 'sample')}. In {num_marked} "
+            f"of {tried}, the text marks an answer. To let Quorum find the answers, add `--re-extract`."
+        )
+        counts.add_notes([note])
 
 
 def empty_notes(graded: Graded) -> list[str]:

@@ -44,10 +44,17 @@ class GradingOptions(ReadOptions):
 
     @classmethod
     def of(
-        cls, options: ReadOptions, *, policy: Policy, judge: str | None, last_number: bool, re_extract: bool
+        cls,
+        options: ReadOptions,
+        *,
+        policy: Policy,
+        judge: str | None,
+        last_number: bool,
+        re_extract: bool,
+        has_references: bool = False,
     ) -> "GradingOptions":
         has_own_rules = policy != Policy() or bool(judge) or re_extract or not last_number
-        return cls(**vars(options) | {"need_answers": True, "has_own_rules": has_own_rules})
+        return cls(**vars(options) | {"need_answers": not has_references, "has_own_rules": has_own_rules})
 
     @property
     def grades_as_tried(self) -> bool:

@@ -311,6 +311,17 @@ def grade_rows(
     )
 
 
+def with_enough_samples(graded: Graded, minimum: int) -> tuple[Graded, int]:
+    """The problems with at least `minimum` samples, and the number of the others."""
+    kept = [i for i, problem in enumerate(graded.problems) if len(problem.candidates) >= minimum]
+    if not kept:
+        most = max(len(problem.candidates) for problem in graded.problems)
+        raise InputError(f"no problem has {minimum} samples; the most is {most}. Use --min-samples {most}.")
+    problems, greedy = tuple(graded.problems[i] for i in kept), tuple(graded.greedy[i] for i in kept)
+    num_excluded = len(graded.problems) - len(kept)
+    return replace(graded, problems=problems, greedy=greedy), num_excluded
+
+
 def check_independent(graded: Graded) -> None:
     """Raise InputError for samples of later rounds. Estimates for subsets and calibrations do not hold for them."""
     if graded.has_rounds:
@@ -329,7 +340,8 @@ def _check(problems: Sequence[ProblemRows], *, need_expected: bool, skip_unlabel
         message = (
             f"{len(without)} of {len(problems)} problems have no expected_answer, the first is {shown(without[0])}. To "
             f"fix it, {leave_out}add the field to one row of each problem, or add a grade (`symbolic_correct`) to its "
-            "rows. `quorum rerank` chooses answers without grading them."
+            "rows. --references joins expected answers from another file. "
+            "`quorum rerank` chooses answers without grading them."
         )
         raise NeedsOption(message, ("--skip-unlabelled",)) if leave_out else InputError(message)
 

@@ -8,7 +8,7 @@ import math
 import random
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.samples.fields.parse import shown
@@ -21,6 +21,7 @@ MIN_WORDS = 4  # of a problem
 MIN_FIT = 0.5  # share of another problem's words that a solution repeats, weighted by their rarity
 MIN_SHARE = 0.1  # of the solutions; similar problems cause a few false matches
 MIN_MISFITS = 3
+MAX_CHANCE_DIGITS = 3
 MAX_SHIFT = 3  # problems between an answer and its expected answer
 _WORD = re.compile(r"\d+|[a-z\u00c0-\u04ff]{3,}|[\u3040-\u9fff\uac00-\ud7af]")
 
@@ -29,7 +30,7 @@ class Misfits:
     """Keeps the beginnings of some solutions while rows are read, and then compares them with all problems."""
 
     def __init__(self) -> None:
-        self._solutions: list[tuple[str, str]] = []  # id, text
+        self._solutions: list[tuple[str, int, str]] = []  # id, sample, text
         self._problems: dict[str, str] = {}
 
     def watch(self, rows: Iterable[Row]) -> Iterator[Row]:
@@ -42,17 +43,18 @@ class Misfits:
                 num_seen += 1
                 place = num_seen - 1 if num_seen <= NUM_SOLUTIONS else int(draw() * num_seen)  # reservoir sampling
                 if place < NUM_SOLUTIONS:
-                    self._solutions[place : place + 1] = [(row.id, row.generation[:TEXT_CHARS])]
+                    self._solutions[place : place + 1] = [(row.id, row.sample, row.generation[:TEXT_CHARS])]
             yield row
 
     def notes(self, problems: Sequence[GradedProblem]) -> list[str]:
         """A warning if many solutions fit another problem better than their own, by their words or their answers."""
         by_id = {problem.problem.id: problem for problem in problems}
-        found = self._by_words() or _by_answers([by_id[name] for name in self._problems if name in by_id])
+        found = self._by_words(by_id) or _by_answers([by_id[name] for name in self._problems if name in by_id])
         advice = "Check how samples were assigned to problems; until then, no number of this report holds."
         return [f"{found} {advice}"] if found else []
 
-    def _by_words(self) -> str | None:
+    def _by_words(self, problems: Mapping[str, GradedProblem]) -> str | None:
+        """A right solution fits its problem, even if its result is a number in another one."""
         words = {name: set(_WORD.findall(text.lower())) for name, text in self._problems.items()}
         problems_with: dict[str, list[str]] = {}
         for name, found in words.items():
@@ -61,15 +63,19 @@ class Misfits:
         weights = {word: math.log(len(words) / len(names)) for word, names in problems_with.items()}
         totals = {name: math.fsum(weights.get(word, 0.0) for word in found) for name, found in words.items()}
         misfits = []
-        for name, text in self._solutions:
+        for name, sample, text in self._solutions:
+            if name in problems and problems[name].is_correct(problems[name].label_of.get(sample)):
+                continue
             fits: dict[str, float] = {}
-            for word in sorted(word for word in set(_WORD.findall(text.lower())) if weights.get(word)):
+            own_words = set(_WORD.findall(text.lower()))
+            for word in sorted(word for word in own_words if weights.get(word)):
                 for other in problems_with[word]:
                     fits[other] = fits.get(other, 0.0) + weights[word]
             best = max(fits, key=lambda other: fits[other] ** 2 / totals[other], default=name)
             if name != best and len(words[name]) >= MIN_WORDS and totals[name]:
                 own, other_fit = fits.get(name, 0.0), fits[best] / totals[best]
-                if other_fit >= MIN_FIT and own / totals[name] < other_fit / 2 and own < fits[best] / 2:
+                is_closer = other_fit >= MIN_FIT and own / totals[name] < other_fit / 2 and own < fits[best] / 2
+                if is_closer and not _may_be_chance((own_words & words[best]) - words[name]):
                     misfits.append((name, best))
         if len(misfits) < max(MIN_MISFITS, MIN_SHARE * len(self._solutions)):
             return None
@@ -78,6 +84,11 @@ class Misfits:
             f"{len(misfits)} of {len(self._solutions)} solutions that were checked fit another problem than their own: "
             f"one of problem {shown(name)} reads like a solution to problem {shown(best)}."
         )
+
+
+def _may_be_chance(shared: set[str]) -> bool:
+    """Whether two texts share only a few small numbers, as any two in a set of generated problems may."""
+    return all(map(str.isdecimal, shared)) and sum(map(len, shared)) <= MAX_CHANCE_DIGITS
 
 
 def _by_answers(problems: Sequence[GradedProblem]) -> str | None:

@@ -12,6 +12,7 @@ from quorum.reranking.grading.grade import Graded, GradedProblem
 from quorum.samples.detection.evidence import MIN_AGREEMENT, MIN_KAPPA
 from quorum.samples.detection.plain_tables import CONFIRMED
 from quorum.samples.rows import ReadCounts, ReadOptions, Row
+from quorum.samples.steps import POOLING
 
 MAX_ENDINGS = 5_000  # rows from which the examples are chosen
 ENDING, MAX_ANSWER = 70, 30  # characters
@@ -146,13 +147,20 @@ class Endings:
                 extra = row.model_extra or {}
                 self.numeric_fields = [name for name, value in extra.items() if type(value) in (int, float, list)]
             if len(self.by_key) < MAX_ENDINGS:
-                text = " ".join(row.generation[-10 * ENDING :].split())
-                self.by_key[row.key] = text if len(text) <= ENDING else "…" + text[1 - ENDING :]
+                self.by_key[row.key] = row.generation[-10 * ENDING :]
             yield row
 
 
-def summarise_input(graded: Graded, counts: ReadCounts, options: ReadOptions, endings: Endings) -> InputSummary:
-    """Account for every record and sample that was read."""
+def ending_of(solution: str) -> str:
+    """The end of a solution, on one short line."""
+    text = " ".join(solution[-10 * ENDING :].split())
+    return text if len(text) <= ENDING else "…" + text[1 - ENDING :]
+
+
+def summarise_input(
+    graded: Graded, counts: ReadCounts, options: ReadOptions, endings: Endings, *, num_earlier: int = 0
+) -> InputSummary:
+    """Account for every record and sample that was read. `num_earlier` rows belong to earlier training steps."""
     layouts = [{field: names[field] for field in ROLES if field in names} for names in counts.layouts]
     guesses = [columns for columns in layouts if not _is_known(columns, options.fields or {})]
     shown = next(iter(guesses or layouts), {})
@@ -162,7 +170,7 @@ def summarise_input(graded: Graded, counts: ReadCounts, options: ReadOptions, en
         "given twice": counts.num_duplicates,
         "in conflict with others": counts.num_record_rows - counts.num_rows - counts.num_duplicates,
         "left empty at the end": counts.num_unfinished,
-        "beyond --limit": counts.num_rows - counts.num_unfinished - graded.num_rows,
+        "beyond --limit": counts.num_rows - counts.num_unfinished - num_earlier - graded.num_rows,
         "without a reference or grade": graded.num_rows - graded.num_samples,
     }
     return InputSummary(
@@ -183,7 +191,7 @@ def summarise_input(graded: Graded, counts: ReadCounts, options: ReadOptions, en
         samples_left_out=_nonzero(samples),
         num_cut_files=len(counts.cut_files),
         examples=_examples(graded, endings) if status == "guessed" or _is_hardly_right(graded) else (),
-        doubts=tuple(note for note in counts.notes if not note.endswith(CONFIRMED)),
+        doubts=tuple(note for note in counts.notes if not note.endswith((CONFIRMED, POOLING))),
     )
 
 
@@ -232,7 +240,7 @@ def _is_confirmed(graded: Graded) -> bool:
 def _examples(graded: Graded, endings: Endings) -> tuple[GradedExample, ...]:
     """The first right and the first wrong sample. The wrong one has an answer if most wrong ones do."""
     examples = [
-        GradedExample(p.problem.id, ending, c.answer, p.problem.expected_answer, is_right)
+        GradedExample(p.problem.id, ending_of(ending), c.answer, p.problem.expected_answer, is_right)
         for p in graded.problems
         for c, is_right in zip(p.candidates, p.is_right, strict=True)
         if (ending := endings.by_key.get((p.problem.id, c.sample))) is not None

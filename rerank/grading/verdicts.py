@@ -17,8 +17,9 @@ from quorum.reranking.grading.extract import ALONE_S
 from quorum.reranking.grading.grade import grade_rows
 from quorum.reranking.grading.judge import Judge
 from quorum.runs.pool import Pool, num_workers
-from quorum.samples.by_problem import map_problems
+from quorum.samples.by_problem import Work, map_problems
 from quorum.samples.rows import Row
+from quorum.samples.steps import step_of
 
 # Conventions that may decide a grade, with values to try in place of the current one.
 _CONVENTIONS: tuple[tuple[str, tuple[Any, ...]], ...] = (
@@ -55,7 +56,8 @@ def graded_rows(
     Raises:
         InputError: see `grade_rows`; or no row has a grade in the end.
     """
-    work = partial(_graded, policy=policy, last_number=last_number, re_extract=re_extract, judge=judge)
+    grade_step = partial(_graded, policy=policy, last_number=last_number, re_extract=re_extract, judge=judge)
+    work = partial(_by_step, grade_step)
     with Pool(1 if judge else workers or num_workers()) as pool:
         for (row,) in map_problems(_checked(rows), work, output=output, run=partial(pool.map, alone_s=ALONE_S)):
             yield row
@@ -70,8 +72,17 @@ def _checked(rows: Iterable[Row]) -> Iterator[Row]:
     if row is not None and not can_be_graded:
         raise InputError(
             "no sample can be graded, because no row has an `expected_answer`. Add the field to one row of each "
-            "problem."
+            "problem, or name a file with the answers with --references."
         )
+
+
+def _by_step(work: Work, rows: Sequence[Row]) -> Iterator[tuple[int, list[Row]]]:
+    """Work on each training step by itself, so that its clusters are its own."""
+    steps: dict[float | None, list[int]] = {}
+    for index, row in enumerate(rows):
+        steps.setdefault(step_of(row), []).append(index)
+    for indices in steps.values() or [[]]:
+        yield from ((indices[place], result) for place, result in work([rows[index] for index in indices]))
 
 
 def _graded(

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import median
 
-from quorum.charts import BLUE, GREY, Axis, Line, histogram, line_chart, linear_axis, log_axis
+from quorum.charts import BLUE, COLOURS, GREY, Axis, Line, histogram, line_chart, linear_axis, log_axis
 from quorum.metrics import thinned
 from quorum.reranking.display.names import RERANKER, colour, stem, title
 from quorum.reranking.display.numbers import counted, percent
@@ -13,10 +13,12 @@ from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.planning.savings import savings
 from quorum.reranking.report.report import Report
+from quorum.reranking.report.training.text import samples_label, shown_steps
 from quorum.reranking.strategies import STRATEGIES
 
 MIN_ANSWERED = 20  # problems; an error rate over fewer is mostly noise
 MAX_BARS = 20
+MAX_STEPS = 200  # in a chart
 UPPER_BOUNDS = ("pass", "majk")
 WIDE = 800
 PLAIN_LABELS = {"maj1": "Majority vote", "w.rr": "Weighted vote", "rr.all": "Best-of-N", "pass": "Best possible"}
@@ -56,6 +58,31 @@ def accuracy_by_samples(report: Report) -> list[Figure]:
         caption += " The reranker is cross-validated, and sees only the samples of each subset."
     x = log_axis("samples per problem", [m.n for m in curves[0].points], template="{:g} samples")
     return [_line_figure("curves", lines, x, "accuracy", caption, what="Accuracy by number of samples", is_wide=True)]
+
+
+def accuracy_by_step(report: Report) -> list[Figure]:
+    """Accuracy and reward over a training run."""
+    run = report.training
+    if run is None or run.change is None:
+        return []
+    rows, n, (low, high) = shown_steps(run, MAX_STEPS), samples_label(run), run.reward_range
+    steps = [(row.first_step + row.last_step) / 2 for row in rows]
+    curves = [("Pass@1", BLUE, [row.pass_at_1 for row in rows])]
+    if n != "1":
+        curves += [(f"Maj1@{n}", COLOURS[2], [r.maj1 for r in rows]), (f"Pass@{n}", GREY, [r.pass_at_n for r in rows])]
+    lines = [
+        Line(label, [(x, y.value) for x, y in zip(steps, ys, strict=True)], hue, band=[(y.low, y.high) for y in ys])
+        for label, hue, ys in curves
+    ]
+    rewards = [(x, (r.reward - low) / (high - low)) for x, r in zip(steps, rows, strict=True) if r.reward is not None]
+    lines += [Line("Reward", rewards, COLOURS[1], is_dashed=True)] * bool(rewards)
+    caption = (
+        "Shaded areas are 95% confidence intervals."
+        + " Each point is the middle of a window of steps." * bool(run.windows)
+        + f" The reward is drawn from {low:g} (0%) to {high:g} (100%)." * ((low, high) != (0, 1))
+    )
+    x = linear_axis("training step", steps, is_whole=True, template="step {:g}")
+    return [_line_figure("steps", lines, x, "accuracy", caption, what="Accuracy by training step", is_wide=True)]
 
 
 def accuracy_by_tokens(

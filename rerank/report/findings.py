@@ -22,7 +22,8 @@ def headline(report: Report) -> str:
     """`300 problems, 13 samples each`."""
     fewest, most = report.num_samples["min"], report.num_samples["max"]
     number = f"{fewest:g}" if fewest == most else f"{fewest:g} to {most:g}"
-    return f"{counted(report.num_problems, 'problem')}, {number} {'sample' if most == 1 else 'samples'} each"
+    step = f"Step {report.training.steps[-1].last_step}: " if report.training else ""
+    return f"{step}{counted(report.num_problems, 'problem')}, {number} {'sample' if most == 1 else 'samples'} each"
 
 
 def findings(report: Report, *, has_tiles: bool = False) -> list[str]:
@@ -186,7 +187,12 @@ def _reranker(report: Report, *, has_tiles: bool = False) -> list[str]:
 def _files(report: Report) -> str:
     paths = [str(file["path"]) for file in report.source.get("files", [])]
     is_plain = 0 < len(paths) <= _MAX_FILES and all(map(_PLAIN_PATH.fullmatch, paths))
-    return " ".join(paths) if is_plain else "SAMPLES"
+    arguments = paths if is_plain else ["SAMPLES"]
+    if report.training:
+        arguments.append(f"--field step={report.training.steps[-1].last_step}")
+    if references := report.source.get("references"):
+        arguments.append(f"--references {references if _PLAIN_PATH.fullmatch(references) else 'FILE'}")
+    return " ".join(arguments)
 
 
 def _range(differences: list[float]) -> str:
@@ -244,7 +250,7 @@ def _joint_vote(report: Report) -> list[str]:
 def about_scores(report: Report) -> list[str]:
     """How well the scores rank samples, or how to get scores."""
     if not report.has_scores:
-        advice = score_advice(report.reading) if report.reading else None
+        advice = score_advice(report.reading) if report.reading and not report.training else None
         return [
             advice
             or "The samples have no scores, so reranking by scores is not measured. Score them with a verifier "

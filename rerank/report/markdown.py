@@ -10,6 +10,7 @@ from quorum.reranking.report.findings import comparison_with, findings, headline
 from quorum.reranking.report.report import Report
 from quorum.reranking.report.rounds import rounds_sentence, rounds_table
 from quorum.reranking.report.stopping_table import stopping_blocks
+from quorum.reranking.report.training.text import training_blocks, training_conclusion
 
 USUAL_NAMES = {"maj1": "{} (self-consistency)", "rr.all": "best-of-N: {}", "w.rr": "weighted vote: {}"}
 
@@ -22,6 +23,7 @@ def report_blocks(report: Report) -> list[markup.Block]:
     """Findings, warnings and the table of metrics."""
     return [
         report.reading.lines() if report.reading else [],
+        *([f"# {training_conclusion(report.training)}", *training_blocks(report.training)] if report.training else ()),
         f"# {headline(report)}",
         *([rounds_sentence(report.rounds), rounds_table(report.rounds)] if report.rounds else ()),
         findings(report),

@@ -40,6 +40,7 @@ from quorum.reranking.report.reranker import MeasuredReranker
 from quorum.reranking.report.risk import RiskCurve, risk_curves
 from quorum.reranking.report.rounds import RoundGain
 from quorum.reranking.report.scores import score_quality
+from quorum.reranking.report.training.progress import TrainingProgress
 from quorum.reranking.stopping.replay import StoppingReport
 from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS
 
@@ -84,6 +85,7 @@ class Report:
         num_choices: how many options the problems have, if they are multiple choice.
         rounds: each later round of `--method` against the plain vote. All other numbers leave these rounds out.
         recalculated: see `recalculated_vote`. All other numbers use what the model wrote.
+        training: the steps of a training run. All other numbers describe its last step.
     """
 
     num_problems: int
@@ -119,6 +121,7 @@ class Report:
     scoring: tuple[ScoringCost, ...] = ()
     rounds: tuple[RoundGain, ...] = ()
     recalculated: RecalculatedVote | None = None
+    training: TrainingProgress | None = None
 
     def as_dict(self) -> dict[str, Any]:
         """The report as plain JSON values, `reading` first."""

@@ -58,8 +58,8 @@ def lack(named: Found, found: Sequence[Guess], *, need_answers: bool) -> str:
             "add them to each row as `problem` and `expected_answer`."
         )
     return (
-        "The file has no expected answers: add a column `expected_answer`. `quorum rerank` chooses answers "
-        "without them."
+        "The file has no expected answers: add a column `expected_answer`, or name a file with them with --references. "
+        "`quorum rerank` chooses answers without them."
     )
 
 

@@ -16,7 +16,7 @@ from quorum.samples.detection.roles import is_gold
 from quorum.samples.detection.tables import Records, fitting_tables, joining_place, several, table_at, with_model
 from quorum.samples.detection.trial import Advice, RecordReader, Trial, UnclearFile
 from quorum.samples.detection.view import Head
-from quorum.samples.fields.columns import LISTED, NAMES, column_named
+from quorum.samples.fields.columns import LISTED, NAMES, RUN_FIELDS, column_named
 from quorum.samples.fields.parse import Raw, parse_object, shown_keys
 from quorum.samples.importers import named, tool_of
 from quorum.samples.importers.table import TableLayout
@@ -34,9 +34,9 @@ def check_options(options: ReadOptions) -> None:
     """Raises InputError if there is no such importer, or `options.fields` has an unknown field."""
     tool = None if options.importer is None else named(options.importer)
     for name in options.fields or ():
-        if name not in Row.model_fields:
-            raise unknown("--field", name, Row.model_fields)
-    if options.fields and tool is not None:
+        if name not in (*Row.model_fields, *RUN_FIELDS):
+            raise unknown("--field", name, (*Row.model_fields, *RUN_FIELDS))
+    if set(options.fields or ()) - set(RUN_FIELDS) and tool is not None:
         raise InputError(f"--field names the columns of plain tables. Leave out --from {options.importer}.")
 
 
@@ -79,8 +79,8 @@ class _Ahead:
                     raise
         return self
 
-    def table(self) -> PlainTable:
-        return PlainTable(Head(self.parsed), self.options, self.is_whole)
+    def table(self, *, is_run: bool = False) -> PlainTable:
+        return PlainTable(Head(self.parsed), self.options, self.is_whole, is_run)
 
 
 def _size(value: object) -> int:
@@ -95,8 +95,8 @@ def _size(value: object) -> int:
 class Detector:
     """Detects files one after another. Files with the same columns, as in a folder of one run, are read alike."""
 
-    def __init__(self, options: ReadOptions) -> None:
-        self._options = options
+    def __init__(self, options: ReadOptions, *, is_run: bool = False) -> None:
+        self._options, self._is_run = options, is_run
         self._layouts: dict[object, tuple[TableLayout, list[str]]] = {}
 
     def __call__(self, path: Path, records: Iterator[Numbered]) -> Detected:
@@ -139,7 +139,7 @@ class Detector:
         if self._options.skip_bad_rows:
             return
         try:
-            Detector(replace(self._options, skip_bad_rows=True))(error.path, records)
+            Detector(replace(self._options, skip_bad_rows=True), is_run=self._is_run)(error.path, records)
         except UnclearFile as unclear:
             advice = [replace(each, arguments=("--skip-bad-rows", *each.arguments)) for each in unclear.advice]
             question = f"{unclear.question} Also, line {error.line} is unreadable: {error.problem.removesuffix(REMEDY)}"
@@ -177,13 +177,13 @@ class Detector:
         return trial.has_solutions and not (self._options.need_answers and trial.num_unlabelled == trial.num_problems)
 
     def _layout(self, ahead: _Ahead) -> tuple[TableLayout, list[str]]:
-        table = ahead.read(AHEAD).table()
+        table = ahead.read(AHEAD).table(is_run=self._is_run)
         key = tuple(table.head.paths)
         if key not in self._layouts:
             if self._options.need_answers and (table.has_grades or table.shows_little):  # later records may differ
-                table = ahead.read(FAR_AHEAD, FAR_AHEAD_BYTES).table()
+                table = ahead.read(FAR_AHEAD, FAR_AHEAD_BYTES).table(is_run=self._is_run)
             if (guess := table.by_names()) is None:
-                table = ahead.read(FAR_AHEAD, FAR_AHEAD_BYTES).table()
+                table = ahead.read(FAR_AHEAD, FAR_AHEAD_BYTES).table(is_run=self._is_run)
             layout, notes = guess or table.by_content()
             check_guess(table, layout)
             self._layouts[key] = replace(layout, unread=_unread_columns(table.head, layout)), notes

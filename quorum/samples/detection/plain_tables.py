@@ -23,6 +23,7 @@ from quorum.samples.detection.layouts import layout_of
 from quorum.samples.detection.omissions import has_unread_reference, unread_samples, unread_solutions
 from quorum.samples.detection.roles import is_flag
 from quorum.samples.detection.second_opinion import SecondOpinion, second_opinion, unread_flag
+from quorum.samples.detection.step_column import named_like_step
 from quorum.samples.detection.trial import Advice, Trial
 from quorum.samples.detection.view import MAX_ROWS, Head, share
 from quorum.samples.fields.parse import shown_keys
@@ -55,11 +56,13 @@ class PlainTable:
 
     Attributes:
         is_whole: whether the file has no more records.
+        is_run: whether the records have training steps, which are kept apart.
     """
 
     head: Head
     options: ReadOptions
     is_whole: bool
+    is_run: bool = False
     _trials: dict[object, Trial] = dataclasses.field(default_factory=dict)
 
     @property
@@ -371,7 +374,10 @@ class PlainTable:
             found = {"generation": solutions} | found
             notes.append(f"Read the solutions from `{shown_keys([solutions.name])}`, which ends in the same answers.")
         if (scores := found.get("reward_model_score")) and "reward_model_score" not in given:
-            if reason := why_not_scores(scores, self.trial(found), is_transformed=bool(self.options.score_transform)):
+            reason = why_not_scores(scores, self.trial(found), is_transformed=bool(self.options.score_transform))
+            if self.is_run and scores.path[-1] != "reward_model_score":
+                reason = "may be the reward of the training run"
+            if reason:
                 found = {field: column for field, column in found.items() if field != "reward_model_score"}
                 hint = self._hint("If an evaluator wrote it", {**given, "reward_model_score": scores.name})
                 notes.append(f"`{shown_keys([scores.name])}` {reason}, so it is not used to rerank.{hint}")
@@ -382,7 +388,8 @@ class PlainTable:
         layout = layout_of(
             self.head, found, ranked_by=None if self.options.score in Row.model_fields else self.options.score
         )
-        if "model" not in given and (setting := setting_of_runs(found, self.head.columns(layout.scope))):
+        others = (c for c in self.head.columns(layout.scope) if not (self.is_run and named_like_step({c.name: 0})))
+        if "model" not in given and (setting := setting_of_runs(found, others)):
             values = shown_keys(dict.fromkeys(filter(None, setting.texts)))
             notes.append(
                 f"The file holds runs that differ in `{shown_keys([setting.name])}` ({values}). Their samples vote "

@@ -60,6 +60,7 @@ NAMES: dict[str, tuple[str, ...]] = {
     ),
     "finish_reason": ("finish_reason",),
 }
+RUN_FIELDS = ("step", "reward")  # what `--field` can name besides the fields of a row
 _REMARK = re.compile(r"\s*[(\[][^()\[\]]*[)\]]\Z")
 _NUMBER = re.compile(r"\s*-?[.,]?\d[\d.,]*(e[+-]?\d+|\s?%)?\s*|nan", re.IGNORECASE)
 INDEX = re.compile(r"|Unnamed: \d+|__index_level_\d+__")  # columns that pandas adds for its index

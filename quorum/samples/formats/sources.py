@@ -18,6 +18,7 @@ from quorum.samples.formats.archives import Archives, archive_of, is_archive
 from quorum.samples.formats.parquet import read_arrow, read_parquet
 from quorum.samples.formats.records import JsonValues, is_delimited, read_delimited, read_eval_log
 from quorum.samples.formats.sheets import ARCHIVE, read_workbook
+from quorum.samples.formats.step_names import series_of
 
 STDIN = Path("-")
 MAX_RECORD_BYTES = 128 << 20  # a line of JSON, an object, or a document of YAML
@@ -27,7 +28,7 @@ BUFFER_BYTES = 1 << 18  # holds a line with long reasoning
 # Summaries that Quorum and other tools write next to the samples. Reading a folder skips them.
 _SUMMARY = re.compile(
     r"(results_.*|(.*_)?metrics|avg_result|config|report|metadata|summary|checkpoint|state|dataset_info|dataset_dict)\.json|"
-    r"(per_problem|selections)\.jsonl"
+    r"(run_config|stage)\.json|(per_problem|selections)\.jsonl"
 )
 _HEAD_BYTES = 8192  # of a file, which tell its format
 _DELIMITED, _ARROW = {".csv", ".tsv"}, {".arrow", ".feather"}
@@ -74,10 +75,34 @@ def _files_of(path: Path) -> list[Path]:
             return _files_of(splits[0])
         names = ", ".join(folder.name for folder in splits)
         raise InputError(f"{path}: the dataset has the splits {names}. Name one of them, such as {splits[-1]}.")
-    if not files:
+    if not (files := files or _files_of_run(path)):
         kinds = ", ".join(sorted(_SUFFIXES))
         raise InputError(f"{path}: the folder has no data files ({kinds}, optionally .gz).")
     return files
+
+
+def _files_of_run(folder: Path) -> list[Path]:
+    """The samples in a folder for each step, in TRL's `completions`, or in the only subfolder.
+
+    Raises:
+        InputError: the folders of the steps form several series, such as training and validation.
+    """
+    folders = sorted(path for path in folder.iterdir() if path.is_dir() and not path.name.startswith(_HIDDEN))
+    if folder / "completions" in folders:
+        return _files_of(folder / "completions")
+    if len(folders) == 1 and not folders[0].is_symlink():
+        return _files_of(folders[0])
+    files = [file for path in folders for file in _data_among(sorted(filter(Path.is_file, path.iterdir())))]
+    in_steps = [file for file in files if series_of(file.parent)]
+    in_steps = [file for file in in_steps if kind_of(file) not in {".json", ".yaml", *SHEETS}] or in_steps
+    series = sorted({str(series_of(file.parent)) for file in in_steps})
+    if len(series) > 1:
+        raise InputError(
+            f"{folder}: the folder holds several series of steps: {', '.join(series)}. Name one of them, such as "
+            f"{folder / series[-1]}"
+        )
+    names = {file.name for file in in_steps}
+    return [file for file in files if file.name in names]  # also in `final`, which must not go unnoticed
 
 
 def _data_among(files: list[Path]) -> list[Path]:

@@ -21,6 +21,7 @@ from quorum.samples.importers.reasoning_gym import REASONING_GYM
 from quorum.samples.importers.rlhflow import RLHFLOW
 from quorum.samples.importers.search_and_learn import SEARCH_AND_LEARN
 from quorum.samples.importers.tracecodegen import TRACECODEGEN
+from quorum.samples.importers.trainers import TRL, VERL
 from quorum.samples.importers.verifiers import VERIFIERS, VERIFIERS_TRACES
 
 # Detection tries them in this order, specific formats first. Plain tables are what none of them recognizes.
@@ -41,6 +42,8 @@ TOOLS: tuple[Importer[Any], ...] = (
     LIGHTEVAL,
     REASONING_GYM,
     NEMO_GYM,
+    VERL,
+    TRL,
     NEMO_SKILLS,
 )
 PLAIN = ("lists", "table")  # with several samples in a record, and with one; see `table.py`

@@ -20,6 +20,7 @@ from quorum.reranking.report.page.document import PageSection, notes, render_doc
 from quorum.reranking.report.page.problems import listed_problems, page_data
 from quorum.reranking.report.report import Report
 from quorum.reranking.report.rounds import rounds_sentence, rounds_table
+from quorum.reranking.report.training.text import training_blocks, training_conclusion
 
 
 def render_page(report: Report, graded: Graded, *, reranker: CrossValidation | None = None) -> Iterator[str]:
@@ -39,6 +40,7 @@ def render_page(report: Report, graded: Graded, *, reranker: CrossValidation | N
     confidence = "Score quality" if report.score_quality is not None else "Confidence"
     rounds = report.rounds and block_html(rounds_sentence(report.rounds)) + block_html(rounds_table(report.rounds))
     sections = [
+        *_training(report),
         PageSection("rounds", "Rounds", rounds or "", is_folded=False),
         PageSection("samples", "Number of samples", curves, is_folded=False),
         PageSection("findings", "Findings", block_html(sentences) + notes(warnings), is_folded=False),
@@ -67,14 +69,26 @@ def render_page(report: Report, graded: Graded, *, reranker: CrossValidation | N
         title=headline(report),
         files=_files(report),
         reading=report.reading.lines() if report.reading else [],
-        heading=conclusion(report),
-        size=headline(report),
-        numbers=_numbers(report) + notes(doubts),
+        heading=training_conclusion(report.training) if report.training else conclusion(report),
+        size=counted(len(report.training.steps), "training step") if report.training else headline(report),
+        numbers=("" if report.training else _numbers(report)) + notes(doubts),
         sections=[section for section in sections if section.html],
         settings=PageSection("settings", "Files and settings", _provenance(report)),
         list_note=list_note,
         data=page_data(listed, k=k, top_n=top_n, seed=settings["seed"], choices=reranker.choices if reranker else None),
     )
+
+
+def _training(report: Report) -> list[PageSection]:
+    """All steps of a training run, and the start of the sections about its last one."""
+    if report.training is None:
+        return []
+    steps = _figures(figures.accuracy_by_step(report)) + "".join(map(block_html, training_blocks(report.training)))
+    last = block_html(f"{headline(report)}. The rest of this page is about this step.") + _numbers(report)
+    return [
+        PageSection("steps", "By step", steps, is_folded=False),
+        PageSection("last", "Last step", last, is_folded=False),
+    ]
 
 
 def _files(report: Report) -> str:
