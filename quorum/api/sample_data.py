@@ -122,6 +122,7 @@ class SampleOptions(TypedDict, total=False):
         score: field to rank by, such as `mean_token_prob`; the evaluator's score by default.
         percent, units, list_order, interval_or_tuple, significant_digits: which answers are equal; see
             `quorum.answers.Policy`.
+        tolerance: how far a number may be from the expected one: relative to it ("2%"), or absolute (0.01).
         unfinished_reasoning: whether an answer that is boxed in reasoning that never ends counts; "skip" by default.
         last_number: take the last number of a text that marks no answer; True by default.
         re_extract: extract answers again from rows that have a `predicted_answer`.
@@ -145,6 +146,7 @@ class SampleOptions(TypedDict, total=False):
     list_order: Literal["ignore", "keep"]
     interval_or_tuple: Literal["either", "interval", "tuple"]
     significant_digits: int | None
+    tolerance: str | float | None
     unfinished_reasoning: Literal["skip", "read"]
     last_number: bool
     re_extract: bool

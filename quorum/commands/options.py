@@ -148,6 +148,12 @@ def add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         help="round numbers to D digits before comparing (default: compare exactly)",
     )
     group.add_argument(
+        "--tolerance",
+        metavar="T",
+        help="accept numbers this close to the expected answer: relative, as 2%%, or absolute, as 0.01; votes stay "
+        "exact (default: none)",
+    )
+    group.add_argument(
         "--unfinished-reasoning",
         choices=("skip", "read"),
         default="skip",

@@ -47,9 +47,9 @@ def group_answers(problem: tuple[str, tuple[str | None, ...], str | None], *, po
         list(map(to_grade.get, answers)), expected=as_asked(expected, text, expected=expected), policy=policy
     )
     labels = graded.labels if to_vote == to_grade else group(list(map(to_vote.get, answers)), policy=policy).labels
-    if labels == graded.labels:
+    if labels == graded.labels and not graded.grades:
         return graded
-    grades = tuple(label is not None and label == graded.correct for label in graded.labels)
+    grades = graded.grades or tuple(label is not None and label == graded.correct for label in graded.labels)
     # A copy from the question is wrong, but its cluster is shown with a finished answer if it has one.
     shown = [None if to_grade.get(answer) == COPY else grade for answer, grade in zip(answers, grades, strict=True)]
     return Grouping(labels, next(iter(_correct_by_given_grades(labels, shown)[0]), None), graded.num_unknown, grades)
@@ -406,7 +406,8 @@ def _with_other_convention(graded: GradedProblem, rows: ProblemRows, policy: Pol
     )
     grouping = group_answers((rows.text, tuple(c.answer for c in candidates), rows.expected), policy=policy)
     correct = grouping.correct if grouping.correct in grouping.labels else None
-    other = GradedProblem(graded.problem, candidates, grouping.labels, correct)
+    accepted = frozenset(_correct_by_given_grades(grouping.labels, grouping.grades)[0] if grouping.grades else ())
+    other = GradedProblem(graded.problem, candidates, grouping.labels, correct, also_correct=accepted)
     return replace(graded, num_unfinished=len(unfinished), other_convention=other)
 
 

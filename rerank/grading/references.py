@@ -5,7 +5,9 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
-from quorum.answers import Grade, grade
+from quorum.answers import Grade, grade, is_correct
+from quorum.answers.comparing.keys import canonical
+from quorum.answers.comparing.tolerance import is_within
 from quorum.answers.finding.endings import has_open_brace
 from quorum.answers.policy import Policy
 from quorum.reranking.grading.grade import GradedProblem
@@ -13,6 +15,7 @@ from quorum.samples.fields.parse import shown
 
 DIGITS = 3
 MIN_SHARE, MIN_PROBLEMS = 0.02, 3
+TOLERANCE, MIN_GAIN = "1%", 0.05
 MIN_PUZZLES = 20
 _DECIMAL = re.compile(r"\.\d\d|\.\d\s?(?:e|\\times)")
 
@@ -41,6 +44,36 @@ def puzzle_notes(problems: Sequence[GradedProblem]) -> list[str]:
 
 
 def rounding_notes(problems: Sequence[GradedProblem], policy: Policy) -> list[str]:
+    """Notes if many wrong answers are close to the expected ones, or if such answers count."""
+    if policy.tolerance:
+        return [f"Answers within {policy.tolerance} of the expected one count as correct. Votes are counted exactly."]
+    return _tolerance_notes(problems, policy) + _digits_notes(problems, policy)
+
+
+def _tolerance_notes(problems: Sequence[GradedProblem], policy: Policy) -> list[str]:
+    gain = sum(_share_within(problem, policy) for problem in problems) / max(1, len(problems))
+    if round(gain, 9) < MIN_GAIN:
+        return []
+    return [
+        f"Accepting answers within {TOLERANCE} of the expected one would add {100 * gain:.1f} points to the accuracy "
+        f"of a sample. If your benchmark allows that, add --tolerance {TOLERANCE}."
+    ]
+
+
+def _share_within(problem: GradedProblem, policy: Policy) -> float:
+    """The share of samples that only TOLERANCE makes right."""
+    question, expected = problem.problem.text, problem.problem.expected_answer
+    wrong = Counter(c.answer for c, is_right in zip(problem.candidates, problem.is_right, strict=True) if not is_right)
+    if expected is None or not wrong:
+        return 0.0
+    key = canonical(expected, policy).key
+    near = (answer for answer in wrong if answer and is_within(canonical(answer, policy).key, key, TOLERANCE))
+    tolerant = replace(policy, tolerance=TOLERANCE)
+    accepted = (answer for answer in near if is_correct(answer, problem=question, expected=expected, policy=tolerant))
+    return sum(wrong[answer] for answer in accepted) / len(problem.candidates)
+
+
+def _digits_notes(problems: Sequence[GradedProblem], policy: Policy) -> list[str]:
     """A note if many wrong answers equal the expected ones to three significant digits."""
     if policy.significant_digits is not None:
         return []

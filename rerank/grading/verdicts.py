@@ -118,7 +118,7 @@ def _graded(
                 row, asked, wanted, policy, is_correct=is_correct, is_read=is_read, is_cut_off=candidate.is_cut_off
             )
             if asked == COPY:
-                why = "it repeats the question, and leaves the work undone"
+                why = "it repeats the question or is not in the asked form, and leaves the work undone"
             elif (
                 judge is not None
                 and asked is not None
@@ -156,6 +156,10 @@ def _why_missing(row: Row, *, is_cut_off: bool) -> str:
 @lru_cache(maxsize=16_384)
 def _why_equal(answer: str, expected: str, policy: Policy) -> str | None:
     """The convention that decides whether two answers are equal, or that they cannot be compared."""
+    if policy.tolerance and grade(candidate=answer, expected=expected, policy=policy) is Grade.EQUAL:
+        exact = grade(candidate=answer, expected=expected, policy=replace(policy, tolerance=None))
+        if exact is not Grade.EQUAL:
+            return f"correct within --tolerance {policy.tolerance}"
     if answer == expected or (_WHOLE_NUMBER.fullmatch(answer) and _WHOLE_NUMBER.fullmatch(expected)):
         return None
     found = grade(candidate=answer, expected=expected, policy=policy)

@@ -6,7 +6,7 @@ from typing import Any, Literal
 
 import numpy as np
 
-from quorum.answers import Grade, grade
+from quorum.answers import cluster
 from quorum.answers.policy import Policy
 from quorum.errors import InputError
 from quorum.reranking.display.markup import Block, to_markdown
@@ -399,7 +399,7 @@ def _check_same_problems(a: Run, b: Run, ids: Sequence[str], policy: Policy) -> 
 def _same_answer(first: str | None, second: str | None, policy: Policy) -> bool:
     if first is None or second is None or first == second:
         return first == second
-    return grade(candidate=first, expected=second, policy=policy) is Grade.EQUAL
+    return cluster([first, second], policy=policy) == [0, 0]
 
 
 def _common_size(a: Run, b: Run, ids: Sequence[str], n: int | None) -> int:
