@@ -36,6 +36,8 @@ SPECIFICATION = {
     "lighteval": ("model_response", 4),
     "reasoning-gym": ("results", 4),
     "nemo-gym": ("response", 4),
+    "verl": ("output", 4),
+    "trl": ("completion", 4),
     "lists": ("samples", 5),
     "table": ("response", 4),
 }

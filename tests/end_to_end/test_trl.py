@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from quorum import report
 from quorum.cli import main
 from quorum.embedded import DEMO_SAMPLES
 from quorum.rewards import correct
@@ -66,7 +67,7 @@ def test_grpo_uses_the_reward_function(model: dict[str, Any], tmp_path: Path) ->
     for prompt in (f"Problem: {question}\nSolution:\n", [{"role": "user", "content": question}]):
         trainer = trl.GRPOTrainer(
             **model,
-            args=config("GRPO", tmp_path, num_generations=2, max_completion_length=64),
+            args=config("GRPO", tmp_path, num_generations=2, max_completion_length=64, log_completions=True),
             train_dataset=Dataset.from_list([{"prompt": prompt, "answer": "36"}] * 4),
             reward_funcs=correct,
         )
@@ -74,3 +75,4 @@ def test_grpo_uses_the_reward_function(model: dict[str, Any], tmp_path: Path) ->
         logged = [log["rewards/correct/mean"] for log in trainer.state.log_history if "rewards/correct/mean" in log]
         assert len(logged) == 2
         assert all(0 <= reward <= 1 for reward in logged)
+        assert [step.reward for step in report(tmp_path / "GRPO").training.steps] == logged

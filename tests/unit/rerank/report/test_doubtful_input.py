@@ -31,3 +31,19 @@ def test_few_or_equal_problems_have_a_wide_interval(num_mixed):
     data = rows(["212"] * num_mixed + ["111"] * 9, reward_model_score=[0.3, 0.5, 0.7])
     low, high = quorum.report(data).score_quality.intervals["auroc_within"]
     assert low < 0.3 < 0.7 < high
+
+
+@pytest.mark.parametrize("slip", [0, 1])
+def test_generated_problems_that_share_small_numbers_are_no_misfits(slip: int) -> None:
+    rows = [
+        {"question": f"Please double the number {n}.", "response": f"The answer is {2 * n + slip}.", "gold": 2 * n}
+        for n in range(1, 21)
+    ]
+    assert "no number of this report holds" not in str(quorum.report(rows))
+
+
+def test_names_re_extract_if_the_file_misses_marked_answers() -> None:
+    row = {"id": "a", "sample": 0, "expected_answer": "4", "generation": "\\boxed{4}", "predicted_answer": None}
+    assert "--re-extract" in str(quorum.report([row]))
+    assert "--re-extract" not in str(quorum.report([row], re_extract=True))
+    assert "--re-extract" not in str(quorum.report([row | {"generation": "I give up after 4 tries."}]))
