@@ -6,6 +6,7 @@ Shapes: M scored samples, or problems with one selection each; G distinct scores
 """
 
 import math
+from collections.abc import Sequence
 from functools import cache
 from typing import Any, Literal, Self
 
@@ -15,6 +16,7 @@ from pydantic import BaseModel, ConfigDict, Field, PositiveFloat, ValidationErro
 from quorum.errors import InputError
 from quorum.metrics import BoolArray
 from quorum.models.model_folder import ModelCard
+from quorum.samples.rank_scores import raw_reward, sigmoid, strict_sigmoid
 from quorum.types import FloatArray
 
 Method = Literal["platt", "isotonic"]
@@ -31,7 +33,7 @@ class ScoreMap(_Part):
     Attributes:
         method: platt keeps the order of scores; isotonic fits any increasing curve and may create ties. Older cards
             have temperature, which is platt without an offset.
-        temperature: divides the logit of a score.
+        temperature: divides the logit of a score. An isotonic map of raw rewards has one too, and applies it first.
         offset: added to the logit after that.
         scores: the breakpoints of an isotonic map, which is linear between them and constant beyond them.
         probabilities: the values at the breakpoints.
@@ -45,8 +47,8 @@ class ScoreMap(_Part):
 
     @model_validator(mode="after")
     def _check(self) -> Self:
-        if (self.temperature is None) != (self.method == "isotonic"):
-            raise ValueError("the method isotonic has no `temperature`, and the others need one")
+        if self.temperature is None and self.method != "isotonic":
+            raise ValueError(f"the method {self.method} needs a `temperature`")
         if len(self.scores) != len(self.probabilities) or bool(self.scores) != (self.method == "isotonic"):
             raise ValueError("the method isotonic needs `scores` and `probabilities` of equal length")
         return self
@@ -56,8 +58,9 @@ class ScoreMap(_Part):
         if math.isnan(score):
             return score
         if self.temperature is not None:
-            return _sigmoid(logit(score) / self.temperature + self.offset)
-        return float(np.interp(score, self.scores, self.probabilities))
+            squash = sigmoid if raw_reward(score) is None else strict_sigmoid
+            score = squash(logit(score) / self.temperature + self.offset)
+        return float(np.interp(score, self.scores, self.probabilities)) if self.scores else score
 
 
 class Threshold(_Part):
@@ -133,20 +136,19 @@ def calibration_of(card: ModelCard | None, *, name: str) -> EvaluatorCalibration
 
 
 def logit(score: float) -> float:
-    """log(score / (1 - score)), limited to finite values."""
+    """log(score / (1 - score)), limited to finite values; or the raw reward behind the score."""
+    if (reward := raw_reward(score)) is not None:
+        return reward
     score = min(max(score, SMALLEST), LARGEST)
     return math.log(score) - math.log1p(-score)
 
 
-def _sigmoid(value: float) -> float:
-    return 1.0 / (1.0 + math.exp(-value)) if value >= 0 else math.exp(value) / (1.0 + math.exp(value))
-
-
 SLOPES = (0.02, 50.0)  # of the logit; scores no better than chance would otherwise get a slope of 0 or less
+PLATT_SHARE = 0.01
 NUM_THRESHOLDS = 20  # thresholds to test, evenly spaced by coverage
 
 
-def fit(method: Method, scores_M: FloatArray, correct_M: BoolArray) -> ScoreMap:
+def fit(method: Method, scores_M: Sequence[float] | FloatArray, correct_M: BoolArray) -> ScoreMap:
     """Fit a map from scores in [0, 1] to P(correct).
 
     Raises:
@@ -157,10 +159,23 @@ def fit(method: Method, scores_M: FloatArray, correct_M: BoolArray) -> ScoreMap:
             f"calibration needs correct and incorrect samples, but {int(correct_M.sum())} of {len(correct_M)} are "
             "correct. Use more problems."
         )
-    return fit_platt(scores_M, correct_M) if method == "platt" else fit_isotonic(scores_M, correct_M)
+    if method == "platt":
+        return fit_platt(scores_M, correct_M)
+    if raw_reward(scores_M[0]) is None:
+        return fit_isotonic(np.array(scores_M), correct_M)
+    return _fit_isotonic_to_rewards(scores_M, correct_M)
 
 
-def fit_platt(scores_M: FloatArray, correct_M: BoolArray) -> ScoreMap:
+def _fit_isotonic_to_rewards(scores_M: Sequence[float] | FloatArray, correct_M: BoolArray) -> ScoreMap:
+    """An isotonic map after Platt's, with a little of that mixed in. Alone, it would tie all the largest rewards."""
+    platt = fit_platt(scores_M, correct_M)
+    steps = fit_isotonic(np.array([platt(score) for score in scores_M]), correct_M)
+    points = tuple(sorted({0.0, *steps.scores, 1.0}))
+    mixed = tuple((1 - PLATT_SHARE) * steps(point) + PLATT_SHARE * point for point in points)
+    return platt.model_copy(update={"method": "isotonic", "scores": points, "probabilities": mixed})
+
+
+def fit_platt(scores_M: Sequence[float] | FloatArray, correct_M: BoolArray) -> ScoreMap:
     """The temperature and offset of the logit with the lowest log loss.
 
     The offset is needed because some evaluators only learn to compare solutions: after training with the margin loss,
@@ -171,7 +186,7 @@ def fit_platt(scores_M: FloatArray, correct_M: BoolArray) -> ScoreMap:
     from scipy.optimize import minimize
     from scipy.special import expit
 
-    logits_M = np.array([logit(score) for score in scores_M.tolist()])
+    logits_M = np.array([logit(score) for score in scores_M])
     center, spread = float(logits_M.mean()), float(logits_M.std()) or 1.0
     centered_M = (logits_M - center) / spread
     num_correct = int(correct_M.sum())
@@ -186,7 +201,8 @@ def fit_platt(scores_M: FloatArray, correct_M: BoolArray) -> ScoreMap:
         return float(value.mean()), np.array([(error_M * centered_M).mean(), error_M.mean()])
 
     bounds = [(SLOPES[0] * spread, SLOPES[1] * spread), (None, None)]
-    slope, offset = minimize(loss, np.array([spread, center]), jac=True, method="L-BFGS-B", bounds=bounds).x.tolist()
+    start = [spread, center] if raw_reward(scores_M[0]) is None else [1.0, 0.0]  # rewards have any zero and scale
+    slope, offset = minimize(loss, np.array(start), jac=True, method="L-BFGS-B", bounds=bounds).x.tolist()
     return ScoreMap(method="platt", temperature=spread / slope, offset=offset - slope * center / spread)
 
 

@@ -17,11 +17,11 @@ from quorum.runs.batches import Backend, chunk_of, here, make_rows
 from quorum.runs.shards import Journal
 from quorum.samples import Row
 from quorum.samples.by_problem import RowBlock, StoredRows, by_problem, first_problems
+from quorum.samples.rank_scores import KIND, LOGIT, SCORE, with_score_fields
 from quorum.types import CHOICE_FIELDS
 
 ROWS_PER_BLOCK = 512
 REPLIES_PER_BLOCK = 128  # rows for evaluators that write replies, which takes much longer
-SCORE = "reward_model_score"
 
 Fields = dict[str, Any]
 RowScorer = Callable[[Sequence[Row]], list[Fields]]
@@ -239,7 +239,7 @@ def _with_scores(problem: _Problem, scores: Iterable[Fields], evaluator: str, co
     """The rows with their scores. Those whose sampling failed have none."""
     left, rows = iter(scores), []
     for row in problem.rows:
-        fields = {SCORE: None} if row.finish_reason == "error" else next(left)
+        fields = {SCORE: None} if row.finish_reason == "error" else with_score_fields(next(left))
         if column == SCORE:
             rows.append(_without_choice(row).model_copy(update={**fields, "evaluator": evaluator}))
         else:
@@ -248,10 +248,10 @@ def _with_scores(problem: _Problem, scores: Iterable[Fields], evaluator: str, co
 
 
 def _without_choice(row: Row) -> Row:
-    """The row without the confidence that belonged to an earlier score."""
-    if "num_compared" not in (row.model_extra or {}):
-        return row
-    return Row.model_validate(row.model_dump(exclude_unset=True, exclude=set(CHOICE_FIELDS)))
+    """The row without the confidence and the raw reward that belonged to an earlier score."""
+    extra = row.model_extra or {}
+    stale = {*(CHOICE_FIELDS if "num_compared" in extra else ()), *((LOGIT, KIND) if LOGIT in extra else ())}
+    return Row.model_validate(row.model_dump(exclude_unset=True, exclude=stale)) if stale else row
 
 
 def _scores(

@@ -10,6 +10,7 @@ from typing import Any, Self
 from quorum.evaluator.calibration import calibration_of
 from quorum.evaluator.generative.reply_evaluator import UNTRAINED, Calibrate
 from quorum.evaluator.own_reply import untrained_reply
+from quorum.evaluator.reward_models.formats import RLHFLOW_ORM, is_named_orm
 from quorum.evaluator.reward_models.step_tags import StepTagModel, find_step_tags
 from quorum.evaluator.verdict import LabelAudit, VerdictQuestion, VerdictTokens, audit_labels, score_of, solution_tokens
 from quorum.models.loading import load_model, threads_for
@@ -153,7 +154,9 @@ class Scorer:
         calibrate = calibration.scores if calibration else None
         reader, card = Reader(loaded.model), loaded.card
         if card is None or card.score == "steps":
-            steps = find_step_tags(reader, loaded.tokenizer, step_score=step_score)
+            is_outcome = card is not None and card.reward_format == RLHFLOW_ORM.name
+            is_outcome |= calibration is None and is_named_orm(name)  # a calibration holds only for its own format
+            steps = find_step_tags(reader, loaded.tokenizer, step_score=step_score, is_outcome=is_outcome)
             if steps is not None:
                 return cls(steps, name=loaded.name, calibrate=calibrate)
         kind = LikelihoodModel if card is not None and card.score == "likelihood" else VerdictModel
@@ -167,6 +170,10 @@ class Scorer:
     def scores_steps(self) -> bool:
         """Whether the model is a process reward model."""
         return isinstance(self.model, StepTagModel)
+
+    @property
+    def only_ranks(self) -> bool:
+        return self._calibrate is None and isinstance(self.model, StepTagModel) and self.model.step_score == "prod"
 
     @property
     def num_tokens(self) -> int:

@@ -11,7 +11,7 @@ from quorum.reranking.clusters import SUM_DECIMALS, Cluster, is_scored, largest_
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.recalculation import correction_note
 from quorum.reranking.scoring import CachedScorer
-from quorum.reranking.scoring_rules import PartialScores
+from quorum.reranking.scoring_rules import ALL, PartialScores
 from quorum.reranking.selector import ConfidenceKind, Ranking, Selector
 from quorum.reranking.strategies import STRATEGIES, VOTE
 from quorum.reranking.strategy_selector import StrategySelector
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from quorum.models import Evaluator
 
 RECALCULATED = "The confidence is not calibrated, because samples were recalculated."
+SCORED_ALL = "The scoring rule saved no calls, because in a softmax any solution can outweigh all others."
 LATER_ROUND = "The confidence is not calibrated, because the samples of a later round are not independent."
 
 
@@ -160,11 +161,14 @@ def _scored_and_ranked(
     selector: Selector, samples: CandidateSet, scorer: CachedScorer | None
 ) -> tuple[CandidateSet, dict[int, float | None], Ranking, PartialScores | None]:
     """The candidates with their scores, the new scores, the ranking, and what a scoring rule asked for."""
+    scorer = scorer or CachedScorer(None, samples.problem)
     if not (isinstance(selector, StrategySelector) and selector.scores_last and selector.needs.scores):
-        scores = {} if scorer is None else scorer.score_for(selector, samples)
+        scores = scorer.score_for(selector, samples)
         samples = samples.with_scores(scores)
         return samples, scores, selector.rank(samples), None
-    scorer = scorer or CachedScorer(None, samples.problem)
+    if len(samples.clusters) > 1 and scorer.only_ranks(samples):
+        samples, scores, ranking, _ = _scored_and_ranked(replace(selector, scoring=ALL), samples, scorer)
+        return samples, scores, replace(ranking, caveat=SCORED_ALL), None
     asked = scorer.score_by_rule(selector.scoring, selector.strategy, samples, k=selector.k)
     samples = samples.with_scores({c.sample: asked.scores.get(c.sample) for c in samples.candidates})
     if scorer.error is not None or (asked.num_calls and not any(map(is_scored, samples.candidates))):

@@ -2,15 +2,17 @@
 
 import math
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
 from quorum.answers.comparing.copies import leaves_work_undone
 from quorum.errors import InputError
+from quorum.samples.rank_scores import RankScore, log_normalizer
 from quorum.types import Candidate
 
+TINY = math.ulp(0.0)
 MAX_COMPARED = 4  # spellings of an answer against which the others are checked for copies
 
 
@@ -22,11 +24,13 @@ class Cluster:
         candidates: at least one, sorted by sample index.
         confidence: a selector's confidence in the answer; None before it has ranked them.
         problem: the question, if known.
+        normalizer: of the problem's softmax, if its scores only rank; see `log_normalizer`.
     """
 
     candidates: tuple[Candidate, ...]
     confidence: float | None = field(default=None, compare=False)
     problem: str = field(default="", compare=False, repr=False)
+    normalizer: float | None = field(default=None, compare=False, repr=False)
 
     def __len__(self) -> int:
         return len(self.candidates)
@@ -58,7 +62,13 @@ class Cluster:
 
     @cached_property
     def scores(self) -> tuple[float, ...]:
-        """The scores, sorted by sample index; candidates without a score are left out."""
+        """The scores, sorted by sample index; candidates without a score are left out.
+
+        Scores that only rank are replaced by their softmax over all clusters of the problem.
+        """
+        if self.normalizer is not None:
+            logits = (c.score.logit for c in self.candidates if isinstance(c.score, RankScore))
+            return tuple(math.exp(logit - self.normalizer) for logit in logits)
         return tuple(c.score for c in self.candidates if c.score is not None and not math.isnan(c.score))
 
     @cached_property
@@ -68,6 +78,10 @@ class Cluster:
     @property
     def score_max(self) -> float | None:
         return max(self.scores, default=None)
+
+    def rounded(self, total: float) -> float:
+        """A sum of scores as it is compared. Those of a softmax can be tiny, so their logarithm is rounded."""
+        return round(total if self.normalizer is None else math.log(max(total, TINY)), SUM_DECIMALS)
 
     def as_dict(self) -> dict[str, Any]:
         """The cluster as JSON values; the sum and the maximum are null if it has no scores."""
@@ -85,6 +99,11 @@ class Cluster:
 def is_scored(candidate: Candidate) -> bool:
     """Whether a candidate has a score. NaN counts as missing."""
     return candidate.score is not None and not math.isnan(candidate.score)
+
+
+def only_ranked(clusters: Iterable[Cluster]) -> bool:
+    """Whether any of the clusters has scores that only rank."""
+    return any(cluster.normalizer is not None for cluster in clusters)
 
 
 def build_clusters(
@@ -111,7 +130,8 @@ def build_clusters(
             if score is not None and not math.isnan(score) and not 0.0 <= score <= 1.0:
                 raise InputError(f"scores must be in [0, 1]; sample {candidate.sample} has {score}")
             groups.setdefault(label, []).append(candidate)
-    return [Cluster(tuple(group), problem=problem) for group in groups.values()]
+    normalizer = log_normalizer(candidate.score for group in groups.values() for candidate in group)
+    return [Cluster(tuple(group), problem=problem, normalizer=normalizer) for group in groups.values()]
 
 
 Order = Callable[[int], int]  # maps a sample's index to its place; the first place wins a tie
@@ -126,7 +146,7 @@ def by_index(sample: int) -> int:
 def largest_clusters(clusters: Sequence[Cluster], k: int | None = None, order: Order = by_index) -> list[Cluster]:
     """The k largest clusters, or all of them, largest first. Ties: larger summed score, then `order`."""
 
-    ranks = [(-len(cluster), -round(cluster.score_sum, SUM_DECIMALS)) for cluster in clusters]
+    ranks = [(-len(cluster), -cluster.rounded(cluster.score_sum)) for cluster in clusters]
     counts = Counter(ranks)
 
     def key(i: int) -> tuple[int, float, int]:  # `order` takes a hash of each sample, so only ties ask it

@@ -8,7 +8,7 @@ from quorum import answers
 from quorum.answers.policy import Policy
 from quorum.reranking.candidates import CandidateSet, answer_labels, candidate_set, tie_order
 from quorum.reranking.choose import choose_answer
-from quorum.reranking.clusters import Cluster
+from quorum.reranking.clusters import Cluster, only_ranked
 from quorum.reranking.grading.grade import GradedProblem, has_scores
 from quorum.reranking.recalculation import recalculated
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, find_strategy
@@ -42,6 +42,11 @@ def recalculated_problem(problem: GradedProblem, policy: Policy) -> GradedProble
     return replace(
         problem, candidates=candidates, labels=labels, correct=min(right, default=None), also_correct=right, grades=()
     )
+
+
+def has_rank_scores(problems: Sequence[GradedProblem]) -> bool:
+    """Whether scores only rank. A weight then depends on samples that a stopping or scoring rule has not seen."""
+    return any(only_ranked(problem.clusters) for problem in problems)
 
 
 def strategy_names(problems: Sequence[GradedProblem]) -> list[str]:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from concurrent.futures import CancelledError
 from contextlib import contextmanager
+from dataclasses import replace
 from operator import attrgetter
 from time import perf_counter
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
@@ -14,12 +15,14 @@ from quorum.models.capabilities import (
     correction_odds,
     criticize,
     num_checks,
+    only_ranks,
     score_solutions,
     scores_alone,
 )
 from quorum.models.protocols import Critique
 from quorum.models.score_checks import catching_failures, checked_scores, has_failed
 from quorum.reranking.candidates import CandidateSet
+from quorum.reranking.clusters import only_ranked
 from quorum.reranking.scoring_rules import Call, PartialScores, replay_rule, score_by_rule
 from quorum.reranking.selector import Selector
 from quorum.reranking.strategies import Strategy
@@ -72,6 +75,10 @@ class CachedScorer:
         note: str | None = getattr(self._evaluator, "note", None)
         return note
 
+    def only_ranks(self, samples: CandidateSet) -> bool:
+        """Whether the evaluator's scores only rank; without one, those that the candidates have."""
+        return only_ranked(samples.clusters) if self._evaluator is None else only_ranks(self._evaluator)
+
     def score_for(self, selector: Selector, samples: CandidateSet) -> dict[int, float | None]:
         """The scores that a selector asks for. An evaluator that compares solutions is asked only if it must be."""
         is_optional = not selector.needs.scores and not scores_alone(self._evaluator)
@@ -121,8 +128,12 @@ class CachedScorer:
         if self._evaluator is None:
             return replay_rule(rule, strategy, samples.clusters, k=k, has_texts=True)
         key = attrgetter("sample" if isinstance(self._evaluator, CandidateEvaluator) else "original")
-        size = num_checks(self._evaluator)
-        return score_by_rule(rule, strategy, samples.clusters, self._ask, k=k, num_checks=size, key=key)
+        size, before = num_checks(self._evaluator), self.num_calls
+        asked = score_by_rule(rule, strategy, samples.clusters, self._ask, k=k, num_checks=size, key=key)
+        if self.error is None:
+            return asked
+        num_sent = min(self.num_calls - before, asked.num_calls)
+        return replace(asked, num_calls=num_sent, num_left=asked.num_left + asked.num_calls - num_sent)
 
     def _ask(self, calls: Sequence[Call]) -> list[float | None]:
         """Once the evaluator has failed, the remaining calls fail without it."""

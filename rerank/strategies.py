@@ -9,6 +9,8 @@ The six of arXiv:2310.10047, for solutions X with scores S(X), in clusters G of 
     maj1       Eq. 18   majority vote (self-consistency): argmax over G of its size
     maj1.topn  Eq. 19   the same among the N best-scored solutions
 
+Where scores only rank, as raw rewards do, S is their softmax within the problem (`Cluster.scores`).
+
 Each is one entry in `STRATEGIES`, which `choose` applies. Estimators, stopping rules, report titles and colours, the
 options of the command line and the HTTP API all follow from that entry. To add your own, call `register`.
 
@@ -24,7 +26,7 @@ from dataclasses import dataclass
 from typing import Literal, get_args
 
 from quorum.errors import InputError, unknown
-from quorum.reranking.clusters import SUM_DECIMALS, Cluster, Order, build_clusters, by_index, largest_clusters
+from quorum.reranking.clusters import Cluster, Order, build_clusters, by_index, largest_clusters
 from quorum.types import Candidate
 
 Weight = Callable[[float], float]
@@ -171,12 +173,12 @@ def _key(strategy: Strategy, cluster: Cluster) -> tuple[float, float]:
 
 
 def _total(weight: Weight, cluster: Cluster) -> float:
-    return round(math.fsum(map(weight, cluster.scores)), SUM_DECIMALS)
+    return cluster.rounded(math.fsum(map(weight, cluster.scores)))
 
 
 def _place(strategy: Strategy, cluster: Cluster, order: Order) -> int:
     """A cluster's place in a tie. In best-of-N only the best-scored candidates tie, and each has the same chance."""
-    best = cluster.score_max
+    best = max((c.score or 0.0 for c in cluster.scored), default=None)
     return min(order(c.sample) for c in cluster.candidates if strategy.rank_by != "max" or c.score == best)
 
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 
 from quorum.errors import InputError
 from quorum.reranking.candidates import CandidateSet
-from quorum.reranking.clusters import Cluster
+from quorum.reranking.clusters import Cluster, only_ranked
 from quorum.reranking.display.names import meaning
 from quorum.reranking.scoring_rules import ALL, PartialScores, eligible
 from quorum.reranking.selector import Needs, RankedAnswer, Ranking, Selector
@@ -13,6 +13,7 @@ from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, VO
 from quorum.types import Candidate
 
 NOT_COVERED = "The evaluator was not shown to help on questions of this kind, so the majority vote chose."
+SOFTMAX = "The scores are not probabilities, so a softmax within each problem turns them into weights."
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +96,8 @@ class StrategySelector(Selector):
 
     def rank(self, samples: CandidateSet) -> Ranking:
         """The strategy's answer, then the others by their shares."""
-        num_samples, by_scores = len(samples.candidates), self.strategy.needs_scores
+        uses_softmax = self.strategy.needs_scores and only_ranked(samples.clusters)
+        num_samples, by_scores = len(samples.candidates), self.strategy.needs_scores and not uses_softmax
         calibration = self._calibration(num_samples)
         winners, answers = self._winners(samples), list[RankedAnswer]()
         for label, cluster in enumerate(samples.clusters if winners else ()):
@@ -110,6 +112,7 @@ class StrategySelector(Selector):
             sample=winners[0].sample if winners else None,
             risk=calibration.risk(answers[0].confidence) if calibration and answers else None,
             caveat=self.note if mismatch is None else f"The evaluator is {mismatch}.",
+            explanation=SOFTMAX if uses_softmax else None,
         )
 
     def to_score(self, samples: CandidateSet) -> Sequence[Candidate]:

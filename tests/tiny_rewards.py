@@ -15,7 +15,7 @@ from transformers import (
 
 from quorum.evaluator.probe.train import train_probe
 from quorum.evaluator.reward_models.scale import STEP_MARKER
-from quorum.evaluator.reward_models.step_tags import BAD, GOOD, tagged
+from quorum.evaluator.reward_models.step_tags import BAD, GOOD, Format, tagged
 from quorum.evaluator.training.graded_samples import CandidateGroup, GradedCandidate
 from quorum.models.loading import load_model
 from tests.tiny_models import save_tiny_model, tiny_tokenizer
@@ -34,7 +34,7 @@ def save_tiny_reward(folder: Path, kind: str, *, seed: int = 0, chat: bool = Tru
         torch.manual_seed(seed)
         factory.from_config(shape).save_pretrained(folder)
     elif kind == "step tags":
-        _write_verdicts(folder, tokenizer)
+        write_verdicts(folder, tokenizer, tagged)
     elif kind == "value head":
         weights = load_file(folder / "model.safetensors")
         torch.manual_seed(seed)
@@ -82,10 +82,10 @@ def _add_head(folder: Path, *, num_labels: int, num_tokens: int, seed: int) -> N
     save_file(weights, path, metadata={"format": "pt"})
 
 
-def _write_verdicts(folder: Path, tokenizer: PreTrainedTokenizerFast) -> None:
-    """Change the output layer so that the model writes one of the verdicts after a tag."""
+def write_verdicts(folder: Path, tokenizer: PreTrainedTokenizerFast, make: Format) -> None:
+    """Change the output layer so that the model writes one of the verdicts after a step."""
     model = load_model(str(folder), device="cpu", dtype="fp32").model
-    found = tagged(tokenizer, "What is 1 + 1?", ["1 + 1 = 2"], "\n")
+    found = make(tokenizer, "What is 1 + 1?", ["1 + 1 = 2"], "\n")
     with torch.no_grad():
         hidden_TE = model.base_model(input_ids=torch.tensor([found.tokens])).last_hidden_state[0]
         direction_E = hidden_TE[found.places[0]] / hidden_TE[found.places[0]].norm()

@@ -40,6 +40,7 @@ ACEMATH = RewardFormat("acemath", _ACEMATH_SYSTEM)  # the card of AceMath-72B-RM
 SKYWORK_PRM = RewardFormat("skywork-prm", step_score="mean")  # the card of Skywork-o1-Open-PRM
 MATH_SHEPHERD = RewardFormat("math-shepherd", step_score="min")  # arXiv:2312.08935
 RLHFLOW = RewardFormat("rlhflow", step_score="mean")  # RLHF-Reward-Modeling, math-rm/prm_evaluate.py
+RLHFLOW_ORM = RewardFormat("rlhflow-orm")  # the same, math-rm/orm_evaluate.py: the whole solution is one step
 
 _NAMES = {r"acemath[^/]*-rm": ACEMATH, r"qwen2(\.5)?-math-rm": QWEN_RM}
 
@@ -50,3 +51,10 @@ def format_by_name(name: str) -> RewardFormat:
     readme = Path(name, "README.md")
     is_acemath = readme.is_file() and _ACEMATH_SYSTEM.partition("\\")[0].encode() in readme.read_bytes()
     return next(found, ACEMATH if is_acemath else PLAIN)
+
+
+def is_named_orm(name: str) -> bool:
+    """Whether a model's name, or that of its folder in the hub's cache, calls it an outcome reward model."""
+    path = Path(name)
+    own = path.parent.parent.name if path.parent.name == "snapshots" else path.name
+    return "orm" in re.split(r"[-_.]", own.lower())

@@ -14,12 +14,12 @@ from quorum.evaluator.calibration import calibration_of
 from quorum.evaluator.generative.reply_evaluator import Calibrate
 from quorum.evaluator.reward_models.formats import PLAIN, QWEN_PRM, QWEN_RM, SKYWORK_PRM, RewardFormat, format_by_name
 from quorum.evaluator.reward_models.heads import load_reward_model
-from quorum.evaluator.reward_models.scale import RAW_REWARDS, STEP_MARKER, RewardScale, reduced, steps_of
+from quorum.evaluator.reward_models.scale import PRODUCTS, RAW_REWARDS, STEP_MARKER, RewardScale, steps_of
 from quorum.models.loading import LoadedModel, evaluator_precision, threads_for
 from quorum.models.pytorch.batches import split_padded
 from quorum.models.pytorch.reader import TOKENS_PER_BATCH_CPU, TOKENS_PER_BATCH_GPU
 from quorum.samples.fields.chat import bare_solution
-from quorum.samples.rows import StepScore
+from quorum.samples.rows import StepScore, reduced
 
 TokenFields = Mapping[str, list[int]]  # what a tokenizer returns
 
@@ -166,9 +166,14 @@ class RewardModel:
         return self._encode.has_steps
 
     @property
+    def only_ranks(self) -> bool:
+        is_product = self.scores_steps and self._step_score == "prod"
+        return self._calibrate is None and (is_product or not self._scale.is_probability)
+
+    @property
     def note(self) -> str | None:
         """What users should know about the scores."""
-        return None if self._scale.is_probability or self._calibrate is not None else f"{self.name} {RAW_REWARDS}"
+        return f"{self.name} {PRODUCTS if self.scores_steps else RAW_REWARDS}" if self.only_ranks else None
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         """The score of each solution; None if it has no text or exceeds the context, NaN if the model fails."""

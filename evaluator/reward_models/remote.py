@@ -16,15 +16,24 @@ from dataclasses import dataclass
 from typing import Any
 
 from quorum.errors import InputError, QuorumError, Unavailable
+from quorum.evaluator.calibration import logit
 from quorum.evaluator.reward_models.formats import PLAIN, QWEN_PRM, RewardFormat, format_by_name
-from quorum.evaluator.reward_models.scale import RAW_REWARDS, STEP_MARKER, RewardScale, correct_label, reduced, steps_of
+from quorum.evaluator.reward_models.scale import (
+    PRODUCTS,
+    RAW_REWARDS,
+    STEP_MARKER,
+    RewardScale,
+    correct_label,
+    steps_of,
+)
 from quorum.models.protocols import ErrorReply
 from quorum.models.remote.api_keys import key_advice, without_secrets
 from quorum.models.remote.connection import Connection
 from quorum.models.remote.errors import Disconnected, message
 from quorum.models.remote.event_loop import run, run_all
 from quorum.samples.fields.chat import bare_solution
-from quorum.samples.rows import StepScore
+from quorum.samples.rank_scores import RankScore
+from quorum.samples.rows import StepScore, reduced
 
 NUM_REQUESTS = 32  # at a time, for each server
 PLAIN_TEXT = "takes no chat messages, so its model reads the problem and the solution as plain text."
@@ -246,6 +255,7 @@ class RewardServer:
         self._step_score = step_score or self._format.step_score
         self._scores_tokens = not self._has_markers and len(numbers) > 1 and num_labels == len(("wrong", "correct"))
         self._is_reward = num_labels == 1 and not self._has_markers
+        self.only_ranks = self._is_reward or self._step_score == "prod"
         if num_labels > len(("wrong", "correct")):
             raise InputError(f"{url}: the model has {num_labels} labels. An evaluator has one or two.")
         if step_score is not None and not self._has_markers and not self._scores_tokens:
@@ -254,7 +264,7 @@ class RewardServer:
     @property
     def note(self) -> str | None:
         """What users should know about the scores."""
-        notes = [RAW_REWARDS] if self._is_reward else []
+        notes = [RAW_REWARDS if self._is_reward else PRODUCTS] if self.only_ranks else []
         notes += [] if self._endpoint.takes_chat or self._endpoint.path in _PAIRED else [PLAIN_TEXT]
         return " ".join(f"{self.name} {note}" for note in notes) or None
 
@@ -306,7 +316,9 @@ class RewardServer:
     def _score(self, numbers: Sequence[float]) -> float:
         """The score for the numbers of one text or step, to which the server may have applied the activation."""
         if len(numbers) == 1:
-            return numbers[0] if self._is_activated and self._is_in_range else _REWARD.score(numbers)
+            is_sigmoid = self._is_activated and self._is_in_range
+            score = RankScore(numbers[0], logit(numbers[0]), "reward") if is_sigmoid else _REWARD.score(numbers)
+            return score if self._is_reward else float(score)
         is_activated = min(numbers) >= 0 and math.isclose(sum(numbers), 1.0, abs_tol=1e-3)
         return numbers[1] if is_activated else _TWO_LABELS.score(numbers)
 

@@ -1,18 +1,18 @@
 """How the numbers that a reward model gives become scores, whether it runs here or on a server."""
 
-import math
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Self
 
 from quorum.errors import InputError
-from quorum.samples.rows import StepScore
+from quorum.samples.rank_scores import reward_score, sigmoid
 
-RAW_REWARDS = (
-    "gives rewards, not probabilities, so its scores only rank solutions. `quorum calibrate` changes that for a model "
+ONLY_RANKS = (
+    "gives {}, not probabilities, so its scores only rank solutions. `quorum calibrate` changes that for a model "
     "folder."
 )
+RAW_REWARDS, PRODUCTS = ONLY_RANKS.format("rewards"), ONLY_RANKS.format("products over steps")
 STEP_MARKER = "<extra_0>"  # Qwen's process reward models give their verdict on a step at this token
 _IS_CORRECT = re.compile(r"correct|right|true|positive|good|yes|accept\w*|chosen|pass|valid|\+", re.IGNORECASE)
 _IS_WRONG = re.compile(r"incorrect|wrong|false|negative|bad|no|reject\w*|fail|invalid|-", re.IGNORECASE)
@@ -25,7 +25,7 @@ class RewardScale:
 
     Attributes:
         correct: which of two labels means "correct"; None for a model with one number.
-        is_probability: whether the score estimates P(correct). If not, it only ranks: it is the sigmoid of the reward.
+        is_probability: whether the score estimates P(correct). If not, it is a `RankScore`.
         mean, std: those of the rewards in training, if the model's configuration has them.
     """
 
@@ -64,8 +64,9 @@ class RewardScale:
     def score(self, numbers: Sequence[float]) -> float:
         """The score for the outputs of the model's head before any activation; NaN if one is not a number."""
         if self.correct is None:
-            return _sigmoid((numbers[0] - self.mean) / self.std)
-        return _sigmoid(numbers[self.correct] - numbers[1 - self.correct])
+            reward = (numbers[0] - self.mean) / self.std
+            return sigmoid(reward) if self.is_probability else reward_score(reward)
+        return sigmoid(numbers[self.correct] - numbers[1 - self.correct])
 
 
 def correct_label(names: Sequence[str]) -> int:
@@ -81,20 +82,3 @@ def steps_of(solution: str) -> tuple[list[str], str]:
     """The steps of a solution, and the line breaks between them: paragraphs, or lines if there is only one."""
     separator = "\n\n" if "\n\n" in solution.strip() else "\n"
     return [step.strip() for step in solution.split(separator) if step.strip()], separator
-
-
-def reduced(steps: Sequence[float], step_score: StepScore) -> float:
-    """One score for a solution from the scores of its steps; NaN if there are none or one is NaN."""
-    if not steps or any(map(math.isnan, steps)):
-        return math.nan
-    if step_score == "last":
-        return steps[-1]
-    if step_score == "mean":
-        return math.fsum(steps) / len(steps)
-    return min(steps) if step_score == "min" else math.prod(steps)
-
-
-def _sigmoid(value: float) -> float:
-    if value >= 0:
-        return 1.0 / (1.0 + math.exp(-value))
-    return math.exp(value) / (1.0 + math.exp(value))

@@ -12,12 +12,12 @@ from dataclasses import dataclass
 from itertools import accumulate
 from typing import Any
 
-from quorum.evaluator.reward_models.formats import MATH_SHEPHERD, RLHFLOW
-from quorum.evaluator.reward_models.scale import reduced, steps_of
+from quorum.evaluator.reward_models.formats import MATH_SHEPHERD, RLHFLOW, RLHFLOW_ORM
+from quorum.evaluator.reward_models.scale import steps_of
 from quorum.evaluator.verdict import score_of
 from quorum.models.prompts import TokenIds
 from quorum.models.pytorch.token_trees import reads_of
-from quorum.samples.rows import StepScore
+from quorum.samples.rows import StepScore, reduced
 
 TAG = "ки"  # Math-Shepherd's
 GOOD, BAD = "+", "-"
@@ -65,19 +65,28 @@ class StepTagModel:
         reader: runs the model.
         make: puts solutions into the model's format.
         step_score: how the scores of the steps become one score; None follows the model's authors.
+        is_outcome: the model judges the whole solution in one turn.
     """
 
-    def __init__(self, reader: Any, tokenizer: Any, make: Format, *, step_score: StepScore | None = None) -> None:
+    def __init__(
+        self,
+        reader: Any,
+        tokenizer: Any,
+        make: Format,
+        *,
+        step_score: StepScore | None = None,
+        is_outcome: bool = False,
+    ) -> None:
         self.reader = reader
         self._tokenizer = tokenizer
         self._make = make
-        self.format = MATH_SHEPHERD if make is tagged else RLHFLOW
-        self._step_score = step_score or self.format.step_score
+        self.format = MATH_SHEPHERD if make is tagged else RLHFLOW_ORM if is_outcome else RLHFLOW
+        self.step_score = step_score or self.format.step_score
         self._verdicts = [tokenizer(text, add_special_tokens=False)["input_ids"][-1] for text in (GOOD, BAD)]
 
     def logprobs(self, problem: str, solutions: Sequence[str]) -> list[list[tuple[float, float]] | None]:
         """For each step of each solution, the log-probabilities of both verdicts; None if it exceeds the context."""
-        texts = {text: steps_of(text) for text in solutions}
+        texts = {text: self._steps(text) for text in solutions}
         made = {text: self._make(self._tokenizer, problem, *steps) for text, steps in texts.items() if steps[0]}
         fitting = {text: one for text, one in made.items() if self.reader.fits([one.tokens])}
         if not fitting:
@@ -93,19 +102,24 @@ class StepTagModel:
         found = {text: [next(pairs) for _ in one.places] for text, one in fitting.items()}
         return [found.get(text) for text in solutions]
 
+    def _steps(self, solution: str) -> tuple[list[str], str]:
+        return ([solution], "") if self.format == RLHFLOW_ORM and solution.strip() else steps_of(solution)
+
     def scores(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         """The score of each solution from those of its steps; None if it is empty or exceeds the context."""
         return [
-            None if steps is None else reduced([score_of(*pair) for pair in steps], self._step_score)
+            None if steps is None else reduced([score_of(*pair) for pair in steps], self.step_score)
             for steps in self.logprobs(problem, solutions)
         ]
 
 
-def find_step_tags(reader: Any, tokenizer: Any, *, step_score: StepScore | None = None) -> StepTagModel | None:
+def find_step_tags(
+    reader: Any, tokenizer: Any, *, step_score: StepScore | None = None, is_outcome: bool = False
+) -> StepTagModel | None:
     """The process reward model that a language model is; None if it knows neither format."""
     formats: list[Format] = [tagged, *([in_turns] if tokenizer.chat_template else [])]
     for make in formats:
-        model = StepTagModel(reader, tokenizer, make, step_score=step_score)
+        model = StepTagModel(reader, tokenizer, make, step_score=step_score, is_outcome=is_outcome)
         (steps,) = model.logprobs(_TRIAL[0], [_TRIAL[1]])
         if steps and sum(map(math.exp, steps[0])) > _LEAST_SHARE:
             return model

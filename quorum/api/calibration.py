@@ -24,6 +24,7 @@ from quorum.evaluator.calibration import (
 )
 from quorum.metrics import BoolArray, ProblemScores, quality_of
 from quorum.reranking.choose import choose_answer
+from quorum.reranking.clusters import is_scored
 from quorum.reranking.graded import graded_set
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.options import SelectorOptions, make_selector
@@ -63,7 +64,8 @@ def calibrate(
     check_size(len(problems))
     for_fit = [problem for problem in problems if _is_for_fit(problem)]
     for_check = [problem for problem in problems if not _is_for_fit(problem)]
-    scores = fit(method, *pooled_candidates(for_fit))
+    given = [c.score for problem in for_fit for c in problem.candidates if c.score is not None and is_scored(c)]
+    scores = fit(method, given, pooled_candidates(for_fit)[1])  # an array of the scores would lose their raw rewards
     choices = {}
     for name, strategy in STRATEGIES.items():
         selector = make_selector(SelectorOptions(strategy=name, k=k, top_n=top_n), has_scores=True)
@@ -80,7 +82,7 @@ def calibrate(
             thresholds=tuple(find_threshold(confidences, ~correct, risk=risk, guarantee=guarantee) for risk in risks),
         )
     raw = [scored_candidates(problem) for problem in for_check]
-    calibrated = [(_mapped(scores, part), correct) for part, correct in raw]
+    calibrated = [scored_candidates(rescored(problem, scores)) for problem in for_check]
     return EvaluatorCalibration(
         scores=scores,
         choices=choices,

@@ -14,6 +14,7 @@ from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.selector import ConfidenceKind
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 from quorum.reranking.strategy_selector import Calibration
+from quorum.samples.rank_scores import RankScore
 from quorum.types import Correction
 
 if TYPE_CHECKING:
@@ -72,7 +73,8 @@ def rerank(
         texts: the solutions, or just their answers; None or NaN is a missing solution. Or rows of a sample file as
             dicts, so that a reranker can use their other fields, such as `num_generated_tokens`.
         scores: P(correct) of each solution, in [0, 1]; None or NaN is a missing score. For a reranker that learned
-            from several score columns, a dict of such lists by column.
+            from several score columns, a dict of such lists by column. Pass raw rewards as
+            `{"reward_model_logit": rewards}`.
         problem: the question. If it lists choices, the letter and the value of a choice are the same answer.
         evaluator: a reranker from `quorum.train_reranker`, or its file; it uses `scores` if it learned from some. Or
             any evaluator that `Solver` takes, which then scores the texts and stays loaded.
@@ -149,7 +151,7 @@ def _row(fields: Mapping[str, Any]) -> dict[str, Any]:
 
 def _number(name: str, value: Any) -> float | None:
     try:
-        return None if value is None else float(value)
+        return value if value is None or isinstance(value, RankScore) else float(value)
     except (TypeError, ValueError):
         raise InputError(f"`{name}` must be a number; got {value!r}.") from None
 

@@ -98,6 +98,8 @@ def _outcome(summary: "RerankSummary", args: argparse.Namespace) -> Iterator[str
         name, _, description = selector.partition(": ")
         answers = counted(number, "answer")
         yield f"{name} chose {answers}: {description}" if description else f"the reranker chose {answers}"
+    if summary.num_softmax:
+        yield f"the scores are not probabilities: used their softmax within {counted(summary.num_softmax, 'problem')}"
     if summary.num_recalculated:
         yield f"corrected the arithmetic of {counted(summary.num_recalculated, 'sample')}"
     if summary.num_saved:

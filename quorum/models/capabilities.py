@@ -15,12 +15,17 @@ if TYPE_CHECKING:
     from quorum.models.remote.sample_tasks import DrawsInTasks
 
 # `EvaluatorWrapper` has the optional methods.
-ATTRIBUTES = ("scores_alone", "num_checks", "note", "min_score", "correction_odds", "waits_for_samples")
+ATTRIBUTES = ("scores_alone", "num_checks", "note", "min_score", "correction_odds", "waits_for_samples", "only_ranks")
 
 
 def scores_alone(evaluator: object) -> bool:
     """Whether a solution gets the same score whatever it is scored with. By default, it does."""
     return bool(getattr(evaluator, "scores_alone", True))
+
+
+def only_ranks(evaluator: object) -> bool:
+    """Whether its scores are `RankScore`s, whose weights depend on each other. By default, they are probabilities."""
+    return bool(getattr(evaluator, "only_ranks", False))
 
 
 def num_checks(evaluator: object) -> int:

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from quorum.errors import EvaluatorFailed, QuorumError
+from quorum.samples.rank_scores import RankScore
 
 LOG = logging.getLogger("quorum.evaluator")
 ROUNDING = 1e-6  # by which a probability in fp32 may leave [0, 1]
@@ -50,6 +51,8 @@ def has_failed(score: float | None) -> bool:
 
 
 def _score(evaluator: Any, result: Any) -> float:
+    if isinstance(result, RankScore):
+        return result
     result = result.tolist() if hasattr(result, "tolist") else result
     result = result[0] if isinstance(result, list) and len(result) == 1 else result  # from a head with one output
     if not hasattr(result, "__float__"):

@@ -11,6 +11,7 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Fie
 from quorum.answers import Reading, read_sample
 from quorum.answers.extract import reference_answer
 from quorum.errors import InputError
+from quorum.samples.rank_scores import LOGIT, SCORE, product_score, reward_score, stored_score
 from quorum.types import Candidate
 
 StepScore = Literal["last", "min", "prod", "mean"]
@@ -145,6 +146,7 @@ _NO_ANSWER = re.compile(
 
 _NUMBERS = re.compile(r"\[\d{1,9}(?:, ?\d{1,9})*\]")
 ROUND_NUMBERS = ("round", "num_prompt_tokens", "num_critique_tokens")
+_NUMBERS_IN_TEXT = (*ROUND_NUMBERS, LOGIT)
 
 
 def is_no_answer(text: str | None) -> bool:
@@ -259,12 +261,12 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
     columns = {
         name: number
         for name, value in extra.items()
-        if (not isinstance(value, str) or name in ROUND_NUMBERS) and (number := row.number(name)) is not None
+        if (not isinstance(value, str) or name in _NUMBERS_IN_TEXT) and (number := row.number(name)) is not None
     }
     return Candidate(
         sample=row.sample,
         answer=answer if answer and answer.strip() else None,  # some tools write "" for no answer
-        score=None if row.has_nan_score else row.reward_model_score,
+        score=None if row.has_nan_score else _score(row, columns.pop(LOGIT, None)),
         generation=generation,
         model=row.model,
         num_tokens=row.num_generated_tokens,
@@ -279,6 +281,13 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
         round=max(int(row.number("round") or 0), 0) if parents else 0,
         parents=parents,
     )
+
+
+def _score(row: Row, logit: float | None) -> float | None:
+    """A raw reward needs no score beside it."""
+    if logit is not None and SCORE not in row.model_fields_set:
+        return reward_score(logit)
+    return stored_score(row.reward_model_score, logit)
 
 
 def _verdicts(cell: object, score: float | None) -> tuple[float | None, ...]:
@@ -297,8 +306,19 @@ def _probability(value: float | None) -> float | None:
 Transform = Callable[[float], float]
 
 
+def reduced(steps: Sequence[float], step_score: StepScore) -> float:
+    """One score for a solution from the scores of its steps; NaN if there are none or one is NaN."""
+    if not steps or any(map(math.isnan, steps)):
+        return math.nan
+    if step_score == "last":
+        return steps[-1]
+    if step_score == "mean":
+        return math.fsum(steps) / len(steps)
+    return min(steps) if step_score == "min" else product_score(steps)
+
+
 class ScoreConverter:
-    """Converts a tool's score, one number or one number per step, to one P(correct) in [0, 1].
+    """Converts a tool's score, one number or one number per step, to one score in [0, 1].
 
     The transform applies to every number before the steps are reduced, so that `prod` multiplies probabilities. NaN, or
     null for a step, means that the scorer failed; the result is then NaN. A solution without steps has no score.
@@ -319,13 +339,7 @@ class ScoreConverter:
         self.has_seen_steps |= len(steps) > 1
         if not steps:
             return None
-        if self.step_score == "last":
-            return steps[-1]
-        if any(math.isnan(step) for step in steps):
-            return math.nan
-        if self.step_score == "mean":
-            return math.fsum(steps) / len(steps)
-        return min(steps) if self.step_score == "min" else math.prod(steps)
+        return steps[-1] if self.step_score == "last" else reduced(steps, self.step_score)
 
     def _probability(self, value: float | None) -> float:
         return math.nan if value is None or math.isnan(value) else self._transform(value)
@@ -355,14 +369,6 @@ class ScoreRange:
         return (value - self.low) / (self.high - self.low)
 
 
-def sigmoid(logit: float) -> float:
-    """1 / (1 + exp(-logit)), without overflow."""
-    if logit >= 0:
-        return 1.0 / (1.0 + math.exp(-logit))
-    odds = math.exp(logit)
-    return odds / (1.0 + odds)
-
-
 OUT_OF_RANGE = "scores must be in [0, 1]; got {}. Convert them with --score-transform sigmoid (for logits) or minmax"
 
 
@@ -373,4 +379,4 @@ def as_probability(value: float) -> float:
     return value
 
 
-TRANSFORMS: dict[ScoreTransform | None, Transform] = {None: as_probability, "sigmoid": sigmoid}
+TRANSFORMS: dict[ScoreTransform | None, Transform] = {None: as_probability, "sigmoid": reward_score}

@@ -12,6 +12,7 @@ from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParam
 from quorum.models.capabilities import asked_sampler, for_request, score_solutions
 from quorum.models.score_checks import has_failed
 from quorum.runs.resuming import json_hash
+from quorum.samples.rank_scores import RankScore, stored_score
 
 _REPLY_FIELDS = ("text", "num_tokens", "num_prompt_tokens", "finish_reason", "last_tokens")
 
@@ -91,8 +92,9 @@ class _KeptScores:
         return getattr(self._evaluator, name)
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
-        scores: list[float | None] | None = self._calls.get(problem, solutions)
+        kept = self._calls.get(problem, solutions)
+        scores = None if kept is None else [stored_score(*one) if isinstance(one, list) else one for one in kept]
         if scores is None or any(map(has_failed, scores)):
             scores = score_solutions(self._evaluator, problem, solutions)
-            self._calls.add(scores, problem, solutions)
+            self._calls.add([[s, s.logit] if isinstance(s, RankScore) else s for s in scores], problem, solutions)
         return scores

@@ -25,6 +25,7 @@ from quorum.reranking.recalculation import correction_fields
 from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.scoring_rules import ALL
 from quorum.reranking.strategies import RERANKER
+from quorum.reranking.strategy_selector import SOFTMAX
 from quorum.samples import ReadCounts
 from quorum.samples.rows import Row
 
@@ -82,6 +83,7 @@ class RerankSummary:
         num_scored, num_unscored: problems that the evaluator gave a score for, and those that it failed on.
         failure: what went wrong with the first of those.
         num_recalculated: samples that voted with a corrected answer.
+        num_softmax: problems whose scores only rank, and were weighed by their softmax.
     """
 
     counts: ReadCounts = field(default_factory=ReadCounts)
@@ -103,6 +105,7 @@ class RerankSummary:
     num_unscored: int = 0
     failure: str = ""
     num_recalculated: int = 0
+    num_softmax: int = 0
 
 
 def total(summaries: Sequence[RerankSummary], counts: ReadCounts) -> RerankSummary:
@@ -164,6 +167,7 @@ def select_answers(
         num_scored=sum(any(score is not None for score in choice.new_scores.values()) for choice in choices),
         num_unscored=len(failures),
         num_recalculated=sum(bool(c.corrections) for choice in choices for c in choice.candidates),
+        num_softmax=sum(choice.explanation == SOFTMAX for choice in choices),
         failure=next(iter(failures), ""),
     )
     lines = (json.dumps(record, ensure_ascii=False, allow_nan=False) for record in selected)

@@ -17,6 +17,7 @@ import numpy as np
 
 from quorum.errors import InputError
 from quorum.reranking.estimators.estimates import estimate, parameter_grid, sample_size_grid
+from quorum.reranking.graded import has_rank_scores
 from quorum.reranking.grading.grade import GradedProblem, has_scores
 from quorum.reranking.measuring import selector_estimates
 from quorum.reranking.planning.costs import Rates, count_tokens, samples_to_score
@@ -86,7 +87,8 @@ def make_plans(
     planner = _Planner(problems, rates, reranker, most=grid[-1], seed=seed)
     plans = list(planner.fixed(grid, ks=[min(k, fewest) for k in ks], top_ns=[min(n, fewest) for n in top_ns]))
     plans += planner.reranked([plan for plan in plans if plan.strategy == VOTE])
-    weighted = {plan.n: plan for plan in plans if plan.strategy == WEIGHTED_VOTE and not rates.free_scores}
+    saves_calls = not rates.free_scores and not has_rank_scores(problems)
+    weighted = {plan.n: plan for plan in plans if plan.strategy == WEIGHTED_VOTE and saves_calls}
     for budget in _budgets(grid):
         plans += planner.scoring_rules(weighted[budget]) if budget in weighted else ()
         plans += planner.in_order(budget, [rule for rule in rules if rule.counts_in_order])
@@ -221,7 +223,8 @@ class _Planner:
         return slots
 
     def _summing_strategies(self) -> list[str]:
-        return [s for s in settling_strategies() if has_scores(self._problems) or not planned_selector(s).needs.scores]
+        has_weights = has_scores(self._problems) and not has_rank_scores(self._problems)
+        return [s for s in settling_strategies() if has_weights or not planned_selector(s).needs.scores]
 
     def _weights(self) -> Iterator[tuple[str, bool, Sequence[FloatArray] | None]]:
         """Each strategy that a race works with, whether a reranker gives the scores, and the weights of the votes."""

@@ -10,6 +10,7 @@ import numpy as np
 
 from quorum.reranking.clusters import build_clusters, by_index
 from quorum.reranking.display.numbers import points
+from quorum.reranking.graded import has_rank_scores
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.scoring_rules import SCORING_RULES, replay_rule
 from quorum.reranking.stopping.replay import random_orders
@@ -62,6 +63,8 @@ def _replayed(problem: GradedProblem, rule: str, places: Sequence[int]) -> tuple
 
 def scoring_costs(problems: Sequence[GradedProblem], n: int, *, seed: int) -> tuple[ScoringCost, ...]:
     """Each rule with n samples, `all` first. Of many problems, an evenly spaced part is replayed."""
+    if has_rank_scores(problems):
+        return ()
     problems = problems[:: -(-len(problems) * n // MAX_DRAWS)]
     num_orders = min(MAX_ORDERS, max(1, MAX_DRAWS // (len(problems) * n)))
     costs: list[ScoringCost] = []

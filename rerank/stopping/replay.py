@@ -19,6 +19,7 @@ import numpy.typing as npt
 from quorum.errors import InputError
 from quorum.reranking.clusters import is_scored
 from quorum.reranking.estimators.intervals import ConfidenceInterval, compare, exact_lower, interval
+from quorum.reranking.graded import has_rank_scores
 from quorum.reranking.grading.grade import GradedProblem, has_scores
 from quorum.reranking.scoring_rules import EXACT, replay_rule
 from quorum.reranking.stopping.monitor import Reason
@@ -313,7 +314,7 @@ def stopping_report(
     are_scored = has_scores(problems)
     rules = [parse_rule(text) for text in dict.fromkeys((*GUARANTEED_RULES, *EAGER_RULES, *COMPARED_RULES))]
     for strategy in settling_strategies():
-        if are_scored or not STRATEGIES[strategy].needs_scores:
+        if (are_scored and not has_rank_scores(problems)) or not STRATEGIES[strategy].needs_scores:
             replays = replay(problems, rules, strategy=strategy, num_orders=num_orders, seed=seed)
             chosen = most_eager([r for r in replays if str(r.rule) in EAGER_RULES])
             on_average[strategy] = None if chosen is None else str(chosen)

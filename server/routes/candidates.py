@@ -16,6 +16,7 @@ from quorum.problems.templates import question_in
 from quorum.reranking.candidates import candidate_set
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, RERANKER, STRATEGIES
 from quorum.samples.fields.chat import bare_solution, question_text, split_reply
+from quorum.samples.rank_scores import LOGIT
 from quorum.samples.rows import Row
 from quorum.server.middleware.body import JsonRoute
 from quorum.server.routes import (
@@ -57,7 +58,9 @@ class CandidateBody(Body):
     answer: Answer | None = None
     score: Score | None = Field(None, description="Probability that the candidate is correct.")
     scores: Annotated[dict[ColumnName, float], Field(max_length=MAX_COLUMNS)] | None = Field(
-        None, description="Further scores by the name of their column, for a reranker that learned from them."
+        None,
+        description="Further scores by the name of their column, for a reranker that learned from them. "
+        f"`{LOGIT}` is a raw reward, which needs no `score`.",
     )
     model: Annotated[str, StringConstraints(max_length=256)] | None = None
     reasoning: Text | None = None
@@ -74,6 +77,10 @@ class CandidateBody(Body):
         if self.text is None and self.answer is None:
             raise ValueError("A candidate needs `text` or `answer`.")
         return self
+
+    @property
+    def has_score(self) -> bool:
+        return self.score is not None or LOGIT in (self.scores or {})
 
     def as_row(self) -> dict[str, Any]:
         """The same in the fields of a sample row."""
@@ -107,14 +114,14 @@ class RerankRequest(Body):
 
     @model_validator(mode="after")
     def _check(self) -> Self:
-        num_scores = sum(candidate.score is not None for candidate in self.candidates)
+        num_scores = sum(candidate.has_score for candidate in self.candidates)
         if num_scores not in (0, len(self.candidates)):
             raise ValueError("Give every candidate a score, or none of them.")
         return self
 
     @property
     def has_scores(self) -> bool:
-        return self.candidates[0].score is not None
+        return self.candidates[0].has_score
 
     def suits(self, selector: Mapping[str, Any]) -> bool:
         """Whether the server's evaluator takes part; see `WorkerProcess.selector`.
@@ -194,7 +201,7 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
 def _is_quick(body: RerankRequest) -> bool:
     if len(body.candidates) > MAX_AT_ONCE or body.strategy not in (None, *STRATEGIES) or body.max_risk is not None:
         return False
-    are_plain = all(c.finish_reason != "error" and c.temperature != 0 for c in body.candidates)
+    are_plain = all(c.finish_reason != "error" and c.temperature != 0 and not c.scores for c in body.candidates)
     return body.question is None and are_plain and all(_NUMBER.fullmatch(c.answer or "") for c in body.candidates)
 
 
@@ -233,7 +240,7 @@ class RewardRequest(Body):
     prompts: Annotated[list[Text], Field(max_length=MAX_CANDIDATES)] | None = Field(
         None, description="The prompt of each query. Needed unless queries use the generator's own prompt format."
     )
-    labels: Annotated[list[Text | None], Field(max_length=MAX_CANDIDATES)] | None = Field(None, description="Ignored.")
+    labels: Any = Field(None, description="Ignored.")
 
     @model_validator(mode="after")
     def _check(self) -> Self:
@@ -244,7 +251,10 @@ class RewardRequest(Body):
 
 @router.post("/v1/score", tags=["Score"], summary="Score solutions", responses=responses(*EVALUATOR_ERRORS))
 async def score(request: Request, body: ScoreRequest) -> Response:
-    """Returns the probability that each solution is correct; null if it cannot be scored, usually for its length."""
+    """Returns the probability that each solution is correct; null if it cannot be scored, usually for its length.
+
+    If the scores only rank, `reward_model_logit` has the raw rewards, or the logarithms of products over steps.
+    """
     items = [{"question": body.question, "solutions": body.solutions}]
     return json_response(await service_of(request).score(request, items))
 

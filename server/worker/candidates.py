@@ -5,12 +5,13 @@ from typing import Any
 
 from quorum.errors import EvaluatorFailed, QuorumError, Unavailable
 from quorum.models import Evaluator
-from quorum.models.capabilities import score_solutions, scores_alone
+from quorum.models.capabilities import only_ranks, score_solutions, scores_alone
 from quorum.models.score_checks import LOG, has_failed
 from quorum.reranking.candidates import CandidateSet, read_candidates
 from quorum.reranking.choose import choose_given
 from quorum.reranking.options import SelectorOptions, cannot_score_alone
 from quorum.reranking.recalculation import correction_fields
+from quorum.samples.rank_scores import LOGIT, RankScore
 from quorum.server.worker.jobs import Event, JobModels, TaskRefused, finite, refusing
 from quorum.solving.options import SolverOptions, selector_options
 from quorum.solving.result import cluster_dict
@@ -28,7 +29,10 @@ def score(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     for item in fields["items"]:
         models.job.check()
         scores += _scores(evaluator, item["question"], item["solutions"])
-    yield "done", {"scores": scores, "model": evaluator.name, "usage": {"evaluator_tokens": evaluator.num_tokens}}
+    response = {"scores": scores, "model": evaluator.name, "usage": {"evaluator_tokens": evaluator.num_tokens}}
+    if only_ranks(evaluator):
+        response[LOGIT] = [score.logit if isinstance(score, RankScore) else None for score in scores]
+    yield "done", response
 
 
 def _scores(evaluator: Evaluator, question: str, solutions: Sequence[str]) -> list[float | None]:

@@ -7,11 +7,13 @@ import pytest
 import torch
 
 from quorum.evaluator.reward_models.remote import find_reward_server
+from quorum.evaluator.reward_models.step_tags import in_turns
 from quorum.loading.by_name import load_evaluator
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard, write_card
 from tests.reward_server import RewardStandIn
-from tests.tiny_rewards import save_tiny_reward
+from tests.tiny_models import save_tiny_model
+from tests.tiny_rewards import save_tiny_reward, write_verdicts
 
 PROBLEM, SOLUTION = "What is 2 + 5?", "2 + 5 = 7\n\nIt is\n7"
 QWEN = "Please reason step by step, and put your final answer within \\boxed{}."
@@ -76,6 +78,32 @@ def test_math_shepherd_gets_the_minimum(tmp_path):
     solutions = [SOLUTION, "7\n\n2 + 5\n\n= 7", "1 + 1 = 2\n\n3\n\n5 * 5"]
     own, lowest, last = (load_evaluator(f"{how}{tmp_path}").score(PROBLEM, solutions) for how in ("", "min:", "last:"))
     assert own == lowest != last
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "calibrated_as", "turns"),
+    [
+        ("Llama3.1-8B-ORM-Mistral-Data", None, [SOLUTION]),
+        ("models--RLHFlow--Llama3.1-8B-ORM-Deepseek-Data/snapshots/1f2e", None, [SOLUTION]),
+        ("renamed", "rlhflow-orm", [SOLUTION]),
+        ("prm-vs-orm/Llama3.1-8B-PRM-Mistral-Data", None, SOLUTION.split("\n\n")),
+        ("Llama3.1-8B-ORM-Mistral-Data", "rlhflow", SOLUTION.split("\n\n")),
+    ],
+)
+def test_rlhflow_outcome_models_read_the_solution_in_one_turn(name, calibrated_as, turns, tmp_path, monkeypatch):
+    folder = save_tiny_model(tmp_path / name, "qwen2", chat=True)
+    tokenizer = load_tokenizer(str(folder))
+    write_verdicts(folder, tokenizer, in_turns)
+    if calibrated_as:
+        write_card(
+            ModelCard(kind="evaluator", score="steps", calibration=UNCHANGED, reward_format=calibrated_as), folder
+        )
+    evaluator, read = load_evaluator(str(folder)), []
+    sums = evaluator.model.reader.sums
+    monkeypatch.setattr(evaluator.model.reader, "sums", lambda texts, reads: read.extend(texts) or sums(texts, reads))
+    evaluator.score(PROBLEM, [SOLUTION])
+    assert read == [in_turns(tokenizer, PROBLEM, turns, "").tokens]
 
 
 def test_an_earlier_calibration_keeps_the_format_that_it_was_made_with(tmp_path):

@@ -5,7 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from quorum.errors import InputError
-from quorum.samples.rows import ScoreConverter, ScoreRange, StepScore, as_probability, sigmoid
+from quorum.samples.rank_scores import sigmoid
+from quorum.samples.rows import ScoreConverter, ScoreRange, StepScore, as_probability
 
 
 @pytest.mark.parametrize(
