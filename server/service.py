@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import math
 import time
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
@@ -20,15 +19,16 @@ from quorum.server.clients.admission import Admission
 from quorum.server.clients.api_keys import ApiKeys
 from quorum.server.clients.connection import unless_disconnected
 from quorum.server.clients.request_context import RequestContext, context_of
-from quorum.server.defaults import request_defaults, sample_size, score_timeout_s, token_limit
+from quorum.server.defaults import TIMEOUT_S, request_defaults, sample_size, score_timeout_s, token_limit
 from quorum.server.errors import retry_later
 from quorum.server.health import ModelServerHealth
 from quorum.server.history.store import SolveHistory
 from quorum.server.metrics import ServerMetrics
 from quorum.server.settings import ServeSettings
-from quorum.server.worker.process import Events, ShuttingDown, TimeLimit, WorkerProcess, next_event
+from quorum.server.worker import Event
+from quorum.server.worker.process import Events, ShuttingDown, TimeLimit, WorkerLost, WorkerProcess, next_event
+from quorum.server.worker.rescue import arrived_samples
 
-READY_WAIT_S = 5.0  # how long a request waits for a process that is starting
 VOTE_S = 3.0  # after the time limit, to choose without the scores
 MAX_TOOL_TURNS = 10_000
 TEXT_TIMEOUT_S = 20.0
@@ -106,14 +106,32 @@ class Service:
                     raise ShuttingDown
                 yield events
 
-    async def first_load(self) -> None:
-        """Wait a moment for the models if they have never been loaded. They decide the defaults of a request.
+    async def first_load(self, request: Request | None = None, timeout_s: float | None = None) -> None:
+        """Wait for the models if they have never been loaded. They decide the defaults of a request.
 
         Raises:
-            HTTPException: 503 they are still loading.
+            HTTPException: 503 they are still loading at the request's time limit.
         """
-        if not self.worker.models:
-            await _until_ready(self.worker, math.inf)
+        if request is None:
+            await _until_ready(self.worker, time.monotonic() + TIMEOUT_S)
+        elif not self.worker.models:
+            deadline = context_of(request).started + (timeout_s or self.settings.timeout_s or TIMEOUT_S)
+            await unless_disconnected(request.receive, _until_ready(self.worker, deadline))
+
+    async def vote_after_crash(
+        self, context: RequestContext, seen: Sequence[Event], fields: dict[str, Any], *, chat: Mapping[str, Any] | None
+    ) -> dict[str, Any]:
+        """The result of a solve whose process has died, from the events before that.
+
+        Raises:
+            WorkerLost: no sample had arrived, or the chat has tools or a format, which events do not carry.
+        """
+        if not (samples := arrived_samples(seen)) or (chat and chat.get("messages")):
+            raise WorkerLost
+        now, models = time.monotonic(), {role: self.worker.models[role] for role in ("generator", "evaluator")}
+        fields = fields | {"samples": samples, "models": models, "is_chat": bool(chat), "took_s": now - context.started}
+        deadline = now + TEXT_TIMEOUT_S
+        return await _result(_job(self.text_admission, self.text_worker, "vote", fields, deadline), deadline)
 
     async def score(self, request: Request, items: list[dict[str, Any]]) -> dict[str, Any]:
         """Score solutions to one or more questions."""
@@ -155,6 +173,7 @@ async def _job(
     *,
     has_limit: bool = True,
 ) -> AsyncIterator[Events]:
+    await _until_ready(worker, deadline)  # without a place, so that loading does not count as the time of a job
     async with admission.place(deadline, has_limit=has_limit):
         await _until_ready(worker, deadline)
         with worker.job(task, fields) as events:
@@ -162,9 +181,10 @@ async def _job(
 
 
 async def _until_ready(worker: WorkerProcess, deadline: float) -> None:
-    end = min(deadline, time.monotonic() + READY_WAIT_S)
     while not worker.is_ready:
-        if time.monotonic() > end:
+        if worker.is_ending or worker.failure is not None:
+            raise ShuttingDown
+        if time.monotonic() > deadline:
             raise retry_later(503, "The models are loading.", 2)
         await asyncio.sleep(0.02)
 

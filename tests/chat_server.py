@@ -142,7 +142,7 @@ def started(*command: str) -> Iterator[str]:
         reader = threading.Thread(target=server.stderr.read)  # a full pipe would block the server
         try:
             log = ""
-            while log.count("engine ready") < 2:
+            while "engine ready" not in log:
                 log += (line := server.stderr.readline())
                 assert line, log
             reader.start()

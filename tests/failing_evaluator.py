@@ -2,6 +2,7 @@
 
 import json
 import math
+import os
 import sys
 import threading
 from decimal import Decimal
@@ -41,6 +42,8 @@ class Moody:
         """It also fails on the question with which a server warms it up."""
         if (kind := "list" if self.is_healthy else problem.split()[-1]) == "hangs":
             threading.Event().wait()
+        if kind == "dies":
+            os._exit(9)
         return (WORKING | FAILING)[kind]([0.875 if "5" in solution else 0.125 for solution in solutions])
 
 

@@ -106,7 +106,7 @@ def serving(
         process = subprocess.Popen(command, cwd=ROOT, stderr=errors)
     try:
         # One engine for the models and one for texts
-        wait_until(lambda: log.read_text().count('"engine ready"') == 2 or process.poll() is not None)
+        wait_until(lambda: "engine ready" in log.read_text() or process.poll() is not None)
         assert process.poll() is None, log.read_text()
         yield re.findall(r"http://127\.0\.0\.1:\d+", log.read_text())[0]
     finally:

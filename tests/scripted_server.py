@@ -40,7 +40,7 @@ class ScriptedServer:
 
     def ready(self) -> list[dict[str, Any]]:
         """The log entries of the worker processes, written when each became ready."""
-        return [entry for entry in self.entries() if entry["event"] == "engine ready"]
+        return [entry for entry in self.entries() if entry["event"] in ("engine ready", "text process started")]
 
     def engine_pid(self) -> int:
         """The process that runs the models."""

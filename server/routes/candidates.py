@@ -14,7 +14,7 @@ from starlette.responses import Response
 from quorum.models.prompts import solution_prompt
 from quorum.problems.templates import question_in
 from quorum.reranking.candidates import candidate_set
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, RERANKER, STRATEGIES
+from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, RERANKER, STRATEGIES, VOTE
 from quorum.samples.fields.chat import bare_solution, question_text, split_reply
 from quorum.samples.rank_scores import LOGIT
 from quorum.samples.rows import Row
@@ -40,6 +40,8 @@ from quorum.server.routes import (
 from quorum.server.routes.openapi import EVALUATOR_ERRORS, responses
 from quorum.server.service import Service, json_response, service_of
 from quorum.server.worker.candidates import rerank_response
+from quorum.server.worker.process import WorkerLost
+from quorum.server.worker.rescue import CRASHED
 from quorum.solving.options import SolverOptions, selector_options
 from quorum.types import Candidate
 
@@ -175,12 +177,18 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
     if isinstance(body, TeiRerankRequest):
         return await _sort_by_score(service, request, body)
     if body.question is not None or (body.strategy is None and not body.has_scores):
-        await service.first_load()
+        await service.first_load(request)
     fields = {**service.defaults, **given_options(body), "question": body.question, "recalculate": body.recalculate}
     texts = [(candidate.text or "") + (candidate.reasoning or "") for candidate in body.candidates]
     if service.worker.models.get("evaluator") is not None and body.suits(service.worker.selector):
         fields["rows"] = [candidate.as_row() for candidate in body.candidates]
-        return json_response(await service.evaluate(request, "rerank", fields, texts=texts))
+        try:
+            return json_response(await service.evaluate(request, "rerank", fields, texts=texts))
+        except WorkerLost:
+            if fields.get("max_risk") is not None:  # a vote cannot keep it
+                raise
+            voted = await service.process_text(request, "rerank", {**fields, "strategy": VOTE}, texts=texts)
+            return json_response({**voted, "degraded": True, "notes": [CRASHED, *voted["notes"]]})
     # The server's defaults are for its evaluator.
     fields |= {"strategy": body.strategy, "max_risk": body.max_risk, "scoring": body.scoring}
     if not body.has_scores and body.strategy in STRATEGIES and STRATEGIES[body.strategy].needs_scores:

@@ -30,7 +30,7 @@ from quorum.models.score_checks import LOG
 from quorum.models.speed import DEFAULT_N, default_samples
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.selector import HasSelector
-from quorum.server.worker import candidates, forwarding, tasks
+from quorum.server.worker import candidates, forwarding, rescue, tasks
 from quorum.server.worker.batches import Batcher, JobSampler
 from quorum.server.worker.explain import explain
 from quorum.server.worker.jobs import Job, JobModels, Models, TaskRefused
@@ -41,6 +41,7 @@ TASKS = {
     "forward": forwarding.forward,
     "score": candidates.score,
     "rerank": candidates.rerank,
+    "vote": rescue.vote,
     "explain": explain,
     "health": tasks.health,
 }

@@ -155,7 +155,7 @@ class WorkerProcess:
             self.sampling, self.selector = fields["sampling"], fields["selector"]
             self.has_model_server = fields["has_model_server"]
             self.is_ready, self._pause_s = True, FIRST_PAUSE_S
-            _LOG.info("engine ready", extra={"fields": fields})
+            _LOG.info("text process started" if self._load is Models else "engine ready", extra={"fields": fields})
         elif event == "evaluator failed":
             _LOG.error(event, extra={"fields": fields})
         elif event == "batch":
@@ -197,6 +197,14 @@ class ShuttingDown(TimeLimit):
         self.status_code, self.headers = 503, {"retry-after": "1"}
 
 
+class WorkerLost(HTTPException):
+    """The process died before the job was done."""
+
+    def __init__(self) -> None:
+        detail = "The model process crashed while handling this request and is restarting."
+        super().__init__(503, detail, {"retry-after": "2"})
+
+
 async def next_event(events: Events, deadline: float, *, wait_s: float | None = None) -> Event | None:
     """The next event of a job; None if there is none within `wait_s`.
 
@@ -228,5 +236,5 @@ async def next_event(events: Events, deadline: float, *, wait_s: float | None = 
     if event == "shutdown":
         raise ShuttingDown
     if event == "lost":
-        raise retry_later(503, "The model process crashed while handling this request and is restarting.", 2)
+        raise WorkerLost
     return event, fields

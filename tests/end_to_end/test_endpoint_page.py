@@ -73,6 +73,6 @@ def ready_url(server):
     log = ""
     for line in server.stderr:
         log += line
-        if log.count("engine ready") == 2 and (found := re.search(r"serving (\S+)", log)):
+        if "engine ready" in log and (found := re.search(r"serving (\S+)", log)):
             return found[1]
     raise AssertionError(log)

@@ -85,7 +85,7 @@ def _models(service: Service) -> list[dict[str, Any]]:
 
 
 async def _completion(request: Request, body: ChatRequest) -> ChatCompletion:
-    await service_of(request).first_load()
+    await service_of(request).first_load(request, body.timeout_s)
     return chat_completion(service_of(request), context_of(request), body)
 
 

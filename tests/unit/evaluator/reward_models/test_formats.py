@@ -135,6 +135,22 @@ def test_servers_get_the_system_message(kind, num_labels, model, system):
     assert server.asked[-1][1]["messages"][0] == {"role": "system", "content": system}
 
 
+@pytest.mark.parametrize(
+    ("kind", "steps", "expected"),
+    [
+        ("one label", "", "reward"),
+        ("marked steps", "", "product"),
+        ("marked steps", "min:", None),
+        ("step tags", "prod:", "product"),
+        ("value head", "min:", None),
+    ],
+)
+def test_which_scores_only_rank(kind, steps, expected, tmp_path):
+    evaluator = load_evaluator(f"{steps}{save_tiny_reward(tmp_path, kind)}")
+    (score,) = evaluator.score(PROBLEM, [SOLUTION])
+    assert (getattr(score, "kind", None), evaluator.only_ranks) == (expected, expected is not None)
+
+
 def test_steps_can_be_averaged():
     with RewardStandIn("pooling", 2).running() as server:
         steps = find_reward_server([server.url], None).score(PROBLEM, ["2 + 5", "It is 7"])
