@@ -272,7 +272,7 @@ def _train_reranker(args: argparse.Namespace) -> int:
 
     check_file(args.output)
     files = sample_files(args.files)
-    check_not_read(files, args.output)
+    check_not_read([*files, args.references], args.output)
     reranker = train_reranker(files, scores=args.scores, progress=not args.quiet, **sample_options(args))
     reranker.save(args.output)
     print(inert(reranker.summary), file=sys.stderr)
