@@ -23,6 +23,7 @@ from quorum.samples.importers.canonical import CANONICAL
 from quorum.samples.importers.nemo_skills import NEMO_SKILLS, check_same_problem, ends_early, group_of, seed_of
 from quorum.samples.importers.table import TableLayout
 from quorum.samples.key_table import KeyTable, Seen
+from quorum.samples.rank_scores import score_fields, with_score_fields
 from quorum.samples.rows import (
     DEFAULT_OPTIONS,
     TRANSFORMS,
@@ -370,7 +371,7 @@ class _Reader:
             record = parse_object(raw, origin.path, origin.line, remedy=REMEDY)
             if importer is None:
                 raise ValueError(f"the first {AHEAD} rows are unreadable, so the format is unknown")
-            rows = (Row.model_validate(fields) for fields in importer.convert(record, origin))
+            rows = (Row.model_validate(with_score_fields(fields)) for fields in importer.convert(record, origin))
             return [self._with_chosen_score(row) for row in rows]
         except ValidationError as error:
             raise field_error(error, origin.path, origin.line, remedy=REMEDY, columns=columns) from error
@@ -388,7 +389,7 @@ class _Reader:
         steps = value if isinstance(value, list | tuple) else [value]
         if any(isinstance(step, bool) or not isinstance(step, int | float | None) for step in steps):
             raise ValueError(f"`{name}` must be a number to rank by; got {shown(value)}")
-        return row.model_copy(update={"reward_model_score": self._chosen_scores(value)})
+        return row.model_copy(update=score_fields(self._chosen_scores(value)))
 
     def _records(self, path: Path) -> Iterator[tuple[int, Raw]]:
         """The records of a file, up to where it becomes unreadable."""

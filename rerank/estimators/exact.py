@@ -15,6 +15,7 @@ import numpy as np
 import numpy.typing as npt
 
 from quorum.errors import InputError
+from quorum.reranking.clusters import only_ranked
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.strategies import Weight
 from quorum.samples.fields.parse import shown
@@ -43,6 +44,7 @@ class Ballot:
     sizes: IntArray
     correct: tuple[int, ...]
     grades: BoolArray | None = None
+    is_softmax: bool = False  # see `Cluster.scores`
     _units: dict[Weight, IntArray] = field(default_factory=dict, repr=False)
 
     @property
@@ -80,11 +82,14 @@ class Ballot:
         ranks_N = np.unique(self.scores, return_inverse=True)[1].astype(np.int64) + 1
         return np.where(self.is_scored, ranks_N, 0)
 
+    def weights(self, weight: Weight) -> FloatArray:
+        """The weighted scores; 0 without a score; (N,)."""
+        return np.array([0.0 if np.isnan(score) else weight(score) for score in self.scores.tolist()])
+
     def units(self, weight: Weight) -> IntArray:
         """The weighted scores as integers, whose sums are exact in any order; 0 without a score; (N,)."""
         if weight not in self._units:
-            weights_N = np.array([0.0 if np.isnan(score) else weight(score) for score in self.scores.tolist()])
-            self._units[weight] = np.rint(weights_N * units_per_score(self.num_samples)).astype(np.int64)
+            self._units[weight] = np.rint(self.weights(weight) * units_per_score(self.num_samples)).astype(np.int64)
         return self._units[weight]
 
 
@@ -120,6 +125,9 @@ def _build_ballot(problem: GradedProblem) -> Ballot:
     if ((scores_N < 0) | (scores_N > 1)).any():
         raise InputError(f"problem {shown(name)} has a score outside [0, 1]. Scores must be probabilities.")
     scores_N[labels_N == len(numbers)] = np.nan
+    if is_softmax := only_ranked(problem.clusters):
+        shares = {c.sample: s for each in problem.clusters for c, s in zip(each.scored, each.scores, strict=True)}
+        scores_N = np.array([shares.get(c.sample, np.nan) for c in problem.candidates])
     return Ballot(
         problem_id=name,
         labels=labels_N,
@@ -127,6 +135,7 @@ def _build_ballot(problem: GradedProblem) -> Ballot:
         sizes=np.bincount(labels_N, minlength=len(numbers) + 1)[: len(numbers)],
         correct=tuple(number for label, number in numbers.items() if problem.is_correct(label)),
         grades=np.array(problem.is_right, dtype=np.bool_),
+        is_softmax=is_softmax,
     )
 
 

@@ -13,6 +13,7 @@ from typing import NamedTuple, TypeVar
 import numpy as np
 import numpy.typing as npt
 
+from quorum.reranking.clusters import SUM_DECIMALS, TINY
 from quorum.reranking.estimators.exact import Ballot, BoolArray, IntArray, units_per_score
 from quorum.reranking.strategies import STRATEGIES, Strategy, Weight, plain_score
 from quorum.types import FloatArray
@@ -39,6 +40,7 @@ class Subsets:
     def __init__(self, ballots: Sequence[Ballot], draws: Sequence[IntArray]) -> None:
         starts = np.cumsum([0, *(ballot.num_samples for ballot in ballots)])
         self._ballots = ballots
+        self.has_softmax = any(ballot.is_softmax for ballot in ballots)
         self._samples_RS = np.concatenate([draw + start for draw, start in zip(draws, starts, strict=False)])
         self.num_drawn = self._samples_RS.shape[1]
         none = max(ballot.num_clusters for ballot in ballots)
@@ -76,6 +78,9 @@ class Subsets:
     def units(self, weight: Weight) -> IntArray:
         """See `Ballot.units`; (R, S)."""
         return self._drawn([ballot.units(weight) for ballot in self._ballots])
+
+    def weights(self, weight: Weight) -> FloatArray:
+        return self._drawn([ballot.weights(weight) for ballot in self._ballots])
 
     def _drawn(self, values: Sequence[npt.NDArray[Value]]) -> npt.NDArray[Value]:
         """Look up the drawn samples in an array per problem."""
@@ -133,14 +138,14 @@ class ClusterKeys:
     def by_size(self) -> IntArray:
         """By votes, summed score, first position."""
         size = self._subsets.num_drawn
-        sums_RC = self._total(self._subsets.units(plain_score))
+        sums_RC = self._sums(plain_score)
         key_RC = (self.sizes * (size * units_per_score(size) + 1) + sums_RC) * size + self._earliest
         return np.where(self.sizes > 0, key_RC, ABSENT)
 
     def _by_sum(self, weight: Weight) -> IntArray:
         """By summed weight, votes, first position."""
         size = self._subsets.num_drawn
-        key_RC = (self._total(self._subsets.units(weight)) * (size + 1) + self.sizes) * size + self._earliest
+        key_RC = (self._sums(weight) * (size + 1) + self.sizes) * size + self._earliest
         return np.where(self._by_max >= 0, key_RC, ABSENT)
 
     @cached_property
@@ -151,6 +156,14 @@ class ClusterKeys:
     @cached_property
     def _earliest(self) -> IntArray:
         return self._largest(np.tile(self._subsets.places, (self._shape[0], 1)))
+
+    def _sums(self, weight: Weight) -> IntArray:
+        """Integers in the order of the summed weights. Those of a softmax can be tiny, so they are ranked."""
+        if not self._subsets.has_softmax:
+            return self._total(self._subsets.units(weight))
+        sums = np.bincount(self._cells, self._subsets.weights(weight).ravel(), self._shape[0] * self._shape[1])
+        ranks = np.unique(np.log(np.maximum(sums, TINY)).round(SUM_DECIMALS), return_inverse=True)[1]
+        return ranks.astype(np.int64).reshape(self._shape)[:, :-1]
 
     def _total(self, values_RS: IntArray | None) -> IntArray:
         """The sum over each cluster, exact since it stays below 2^53; None counts samples."""

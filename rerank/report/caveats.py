@@ -6,8 +6,10 @@ from dataclasses import replace
 from quorum.reranking.clusters import is_scored
 from quorum.reranking.display.numbers import counted
 from quorum.reranking.estimators.estimates import estimate
+from quorum.reranking.graded import has_rank_scores
 from quorum.reranking.grading.grade import Graded, GradedProblem
 from quorum.reranking.grading.summary import repeats_grades
+from quorum.reranking.strategy_selector import SOFTMAX
 
 
 def caveats(graded: Graded, n: int) -> list[str]:
@@ -50,6 +52,8 @@ def caveats(graded: Graded, n: int) -> list[str]:
             "The scores are all 0 or 1, and nearly always equal the grades. If they were computed from the expected "
             "answers, every gain of reranking here is an illusion."
         )
+    if has_rank_scores(problems):
+        warnings.append(f"{SOFTMAX} Scoring rules are left out, and stopping rules count only votes.")
     if graded.has_scores and graded.num_missing_scores:
         warnings.append(
             f"{counted(graded.num_missing_scores, 'sample')} without a score ({graded.num_nan_scores:,} NaN). They "
