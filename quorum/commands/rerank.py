@@ -65,7 +65,7 @@ def run(args: argparse.Namespace) -> int:
     if args.output is not None:
         check_file(args.output)
     files = sample_files(args.files)
-    check_not_read(files, args.output)
+    check_not_read([*files, args.references], args.output)
     start = time.monotonic()
     if args.output is not None and not is_stream(args.output):
         summary = _choose(args, files, args.output)
@@ -134,6 +134,7 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
     from quorum.loading.calibration import load_calibrations
     from quorum.reranking.batch.files import rerank_file
     from quorum.reranking.batch.rows import RerankOptions
+    from quorum.reranking.grading.reference_file import placed_with_references
     from quorum.reranking.learned.reranker import Reranker
     from quorum.samples import ReadCounts
     from quorum.samples.by_problem import first_problems
@@ -144,7 +145,10 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
     reranker, model = (Reranker.load(Path(args.evaluator)), None) if is_file else (None, args.evaluator)
     weights = [] if args.weights is None else sample_files([args.weights])
     tally = Counter[str | None]()
-    rows = tallied_rows(placed_rows(files, options=options, counts=counts), tally)
+    rows = tallied_rows(placed_rows(files, options=options, counts=counts, one_step=True), tally)
+    references = [] if args.references is None else sample_files([args.references])
+    if references:
+        rows = placed_with_references(rows, args.references, counts)
     if args.weights is not None:
         rows = weighted_rows(rows, model_weights(args.weights))
         args.strategy = WEIGHTED_VOTE if args.strategy in (None, VOTE) else args.strategy
@@ -176,7 +180,7 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
         read_options=options,
         counts=counts,
         settings={
-            "files": list(map(file_facts, [*files, *weights])),
+            "files": list(map(file_facts, [*files, *weights, *references])),
             "options": asdict(options),
             "limit": args.limit,
             **({} if evaluator is None else {"model": [evaluator.name, model_digest(args.evaluator, "evaluator")]}),
