@@ -7,7 +7,9 @@ import hashlib
 import heapq
 import zlib
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+
+from quorum.arithmetic.claims import claims
 
 MAX_WHOLE = 4_000  # characters of a solution that is read whole
 END = 400  # characters that are read of a longer one
@@ -40,6 +42,13 @@ class Excerpt:
     num_hesitations: int = 0
     repetition: float = 0.0
     num_reasoning_chars: int = 0
+    _marks: dict[str, list[tuple[int, int, bool]]] = field(default_factory=dict, init=False, compare=False, repr=False)
+
+    def marks(self, problem: str) -> list[tuple[int, int, bool]]:
+        """The `claims` of the text. They are kept, so that all parts of a report share one reading."""
+        if problem not in self._marks:
+            self._marks[problem] = claims(self.text, problem)
+        return self._marks[problem]
 
 
 def excerpt_of(generation: str, reasoning: str = "", *, max_whole: int = MAX_WHOLE) -> Excerpt:
