@@ -23,6 +23,6 @@ def test_the_headline_gain_follows_from_the_records_and_needs_the_verdict(monkey
     )
     rows = recorded_rows("gsm8k-test") + recorded_rows("math-test")
     gain = shipped.shipped_gain(rows)
-    assert f"{gain} on its own" in PAGE.read_text(encoding="utf-8")
+    assert f"larger numbers | {gain} |" in PAGE.read_text(encoding="utf-8")
     monkeypatch.setattr(shipped, "DEFAULT_WEIGHTS", shipped.DEFAULT_WEIGHTS._replace(verdict=0.0))
     assert float(shipped.shipped_gain(rows).split()[0]) < float(gain.split()[0])
