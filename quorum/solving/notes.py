@@ -10,6 +10,12 @@ from quorum.reranking.strategies import VOTE
 from quorum.solving.sampling import Sampling
 from quorum.types import Candidate
 
+NEVER_DECIDED = "All samples were drawn: with scores that only rank, any further one can change the answer."
+STOPPED_BY_VOTES = (
+    "The scores only rank, so the stopping rule counted votes. What it says holds for the most frequent answer, but "
+    "the scores chose."
+)
+
 
 def failure_notes(sampling: Sampling, num_asked: int, choice: Choice) -> list[str]:
     """A sentence for samples that failed, and one for scores that are missing."""

@@ -19,7 +19,7 @@ from quorum.generator.methods.python import WithPython
 from quorum.generator.rounds import Rounds, readable
 from quorum.installation import REAL_MODEL_NOTE, local_model_command
 from quorum.models import Completion, Evaluator, Sampler, SamplingParams
-from quorum.models.capabilities import min_score, waits_for_samples
+from quorum.models.capabilities import min_score, only_ranks, waits_for_samples
 from quorum.models.names import members
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
 from quorum.models.protocols import Critique
@@ -40,6 +40,8 @@ from quorum.solving.cascade import BY_WORDS, ProgramStage
 from quorum.solving.conversation import ChatVote, Conversation
 from quorum.solving.events import Event, SamplesClustered, SampleScored, Solved
 from quorum.solving.notes import (
+    NEVER_DECIDED,
+    STOPPED_BY_VOTES,
     check_notes,
     choice_notes,
     failure_notes,
@@ -133,6 +135,10 @@ class ProblemSolver:
         self.selector = make_selector(
             options, evaluator, stop=options.stop, num_samples=options.num_samples, models=members(self._writer.name)
         )
+        self._scores_last = self.selector.scores_last or only_ranks(evaluator)
+        if options.stop is not None and self.selector.needs.scores and only_ranks(evaluator):
+            stop, note = (None, NEVER_DECIDED) if options.stop.is_exact else (options.stop, STOPPED_BY_VOTES)
+            self._options = replace(options, stop=stop, notes=(note, *options.notes))
 
     def solve(self, problem: Problem) -> SolvedProblem:
         """Solve a problem.
@@ -259,9 +265,9 @@ class ProblemSolver:
 
     def _online_vote(self, rule: StopRule, question: str, scorer: CachedScorer, order: Order) -> OnlineVote:
         options, selector = self._options, self.selector.for_problem(question)
-        needed = scorer if selector.needs.scores and not selector.scores_last else None
+        needed = scorer if selector.needs.scores and not self._scores_last else None
         monitor = rule.start(
-            strategy=VOTE if selector.scores_last and selector.needs.scores else selector.name,
+            strategy=VOTE if self._scores_last and selector.needs.scores else selector.name,
             budget=options.num_samples,
             scored=self._evaluator is not None,
             order=order,
@@ -274,7 +280,7 @@ class ProblemSolver:
     @property
     def _can_cancel(self) -> bool:
         """Whether samples can run in slots. An evaluator that shares their model may have to wait for them."""
-        must_wait = waits_for_samples(self._evaluator, self._sampler) and not self.selector.scores_last
+        must_wait = waits_for_samples(self._evaluator, self._sampler) and not self._scores_last
         return has_slots(self._writer) and not must_wait
 
     def _solution(self, choice: Choice, sampling: Sampling, scorer: CachedScorer, timings: Timings) -> SolvedProblem:

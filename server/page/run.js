@@ -96,9 +96,9 @@ export class Run {
     // A reranker estimates the probability of every answer. Those of the first version put it in place of the scores.
     this.byReranker = result.strategy === "rr.all" && String(result.models.evaluator).startsWith("reranker");
     if (this.byReranker && result.clusters.every((one) => (one.confidence ?? one.score_max) === one.score_max)) this.hasScores = false;
-    for (const { samples, answer, confidence, score_max: best } of result.clusters) {
+    for (const { samples, answer, confidence, score_max: best, score_sum: sum } of result.clusters) {
       const first = this.candidates.get(samples[0]);
-      if (first) Object.assign(this.groups.get(first.cluster), { answer, probability: this.byReranker ? confidence ?? best : null });
+      if (first) Object.assign(this.groups.get(first.cluster), { answer, sum, probability: this.byReranker ? confidence ?? best : null });
     }
   }
 
@@ -106,7 +106,8 @@ export class Run {
 
   scores = (group) => group.samples.map((sample) => this.candidates.get(sample).score).filter((score) => score !== null);
 
-  sum = (group) => this.scores(group).reduce((sum, score) => sum + score, 0);
+  // The result's sum differs from that of the scores if it is a softmax of raw rewards.
+  sum = (group) => group.sum ?? this.scores(group).reduce((sum, score) => sum + score, 0);
 
   // The chosen answer, then the most probable, then the largest. Ties: higher summed score, then lower sample.
   ordered() {

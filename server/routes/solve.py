@@ -40,7 +40,7 @@ from quorum.server.routes.openapi import MODEL_ERRORS, responses
 from quorum.server.service import TEXT_TIMEOUT_S, Service, json_response, service_of
 from quorum.server.settings import ServeSettings
 from quorum.server.worker import Event
-from quorum.server.worker.process import Events, ShuttingDown, TimeLimit, next_event
+from quorum.server.worker.process import Events, ShuttingDown, TimeLimit, WorkerLost, next_event
 from quorum.solving.options import DEFAULTS, NONE
 
 REMEDY = "Lower `n` or `max_tokens`, or raise `timeout_s`."
@@ -194,6 +194,9 @@ class QuestionRun:
                     self._hurry(arriving, seen)
                     is_late, deadline = True, time.monotonic() + TEXT_TIMEOUT_S
                     continue
+                except WorkerLost:
+                    asked = {"question": self.question, **self.settings}
+                    found = "done", await self.service.vote_after_crash(self.context, seen, asked, chat=self._chat)
                 found = found or ("alive", {})
                 if found[0] not in ("alive", "text"):  # the `candidate` event has all of the text
                     seen.append(found)
@@ -290,7 +293,7 @@ async def solve(request: Request, body: SolveRequest) -> Response:
     each sample that does not count. `round` begins each later round of the server's `method`, and `stage` the
     programs and the words of its cascade. Closing the connection cancels the work.
     """
-    await service_of(request).first_load()
+    await service_of(request).first_load(request, body.timeout_s)
     run = QuestionRun(service_of(request), context_of(request), body)
     if body.stream:
         parts = _stream(run, return_candidates=body.return_candidates)

@@ -198,7 +198,7 @@ def test_serves_text_as_it_arrives_survives_a_crash_and_leaves_no_process(offlin
     log = tmp_path / "log"
     with log.open("w") as errors, subprocess.Popen(command("serve", "--port", 0), env=offline, stderr=errors) as server:
         try:
-            wait_until(lambda: log.read_text().count('"engine ready"') == 2 or server.poll() is not None)
+            wait_until(lambda: "engine ready" in log.read_text() or server.poll() is not None)
             url = re.search(r"http://127\.0\.0\.1:\d+", log.read_text())[0]
 
             def post(**body):
