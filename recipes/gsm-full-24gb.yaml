@@ -18,7 +18,8 @@ self_sampling:
   optimizer: {lr: 1.0e-4, warmup_steps: 10}
   run: {epochs: 2}
 samples: {problems: "gsm-python:train", num_samples: 16, temperature: 0.8, max_tokens: 256}
-validation_samples: {problems: "gsm-python:validation", num_samples: 16, temperature: 0.8, max_tokens: 256}
+# The first 500 validation problems choose checkpoints, and the next 500 calibrate the evaluator.
+validation_samples: {problems: "gsm-python:validation", limit: 500, num_samples: 16, temperature: 0.8, max_tokens: 256}
 evaluator:
   lora: {rank: 64, alpha: 128}
   data: {pairs: 10}

@@ -17,6 +17,7 @@ from quorum.models.model_folder import read_card
 from quorum.pipelines.model_stages import SamplesSection
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
 from quorum.pipelines.self_training.train import with_chat
+from quorum.pipelines.sequential.chain import used_problems
 from quorum.pipelines.sequential.recipe import SequentialRecipe
 from quorum.problems import HeldOut, ProblemRow, check_apart, read_problems
 from quorum.samples.write import atomic_file, write_lines
@@ -103,7 +104,11 @@ def describe_hours(recipe: SequentialRecipe | SelfTrainingRecipe, estimates: Seq
         max_tokens = _max_tokens(recipe.samples, recipe.validation_samples) + 3 * _max_tokens(recipe.test)
         if (section := recipe.self_sampling) is not None:
             per_step = section.batch.problems * section.sampling.num_samples * section.sampling.max_tokens
-            max_tokens += estimates[1].num_steps * per_step + _max_tokens(recipe.validation_samples)
+            max_tokens += estimates[1].num_steps * per_step
+        if (held_out := recipe.validation_samples) is not None and (used := used_problems(recipe)) is not None:
+            num_unused = _num_problems(held_out.problems, None) - len(used)
+            num_samples = min(num_unused, held_out.limit or num_unused) * recipe.test.num_samples
+            max_tokens += num_samples * recipe.test.max_tokens
     else:
         training_h = bool(recipe.supervised) * first.hours + recipe.rounds * last.hours
         num_problems = _num_problems(recipe.problems, recipe.problems_per_round)

@@ -2,7 +2,7 @@ r"""The tables of `words-full-cpu`. Record each of `TESTED` like this, here for 
 
 python -m lab.studies.words.record full_0_scores runs/words/stages/test-scores-*/scores.jsonl
 
-Seed 0 is the recipe as it is. Seed 1 adds one to each of its seeds; in Bash:
+Seed 0 is the recipe, except for its use of validation problems (see README.md). Seed 1 adds one to each seed; in Bash:
 
 quorum train sequential --config words-full-cpu -o runs/words-1 --set=again.seed=2 \
   --set={generator,self_sampling,samples,validation_samples,evaluator,test}.seed=1

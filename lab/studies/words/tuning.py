@@ -60,7 +60,7 @@ def recorded() -> list[Trial]:
 def measure(recipe: SequentialRecipe, folder: Path) -> Trial:
     """Run the chain up to its calibration, whose two parameters are fitted on half of the measured problems."""
     recipe = with_problem_files(recipe)
-    stages = stages_for(stage for stage in sequential_stages(recipe) if stage.name == CALIBRATION)
+    stages = stages_for(stage for stage in sequential_stages(recipe, used=()) if stage.name == CALIBRATION)
     done = run_stages(stages, start_pipeline(recipe, folder), say=say)
     calibration = calibration_of(read_card(done[CALIBRATION].output), name=CALIBRATION)
     assert calibration is not None

@@ -31,11 +31,13 @@ class SequentialRecipe(Section):
     self_sampling: SelfSamplingRecipe | None = Field(
         default=None,
         description="self-sampling after the first training, without `model`. The last training also learns the "
-        "correct solutions that it finds, and the evaluator is calibrated on the problems of `validation_samples`",
+        "correct solutions that it finds, and for programs, `evaluator.program_results` is on by default",
     )
     samples: SamplesSection = Field(description="samples of the generator that the evaluator learns from")
     validation_samples: SamplesSection | None = Field(
-        default=None, description="samples of the generator for choosing the evaluator's best checkpoint"
+        default=None,
+        description="samples of the generator for choosing the evaluator's best checkpoint. It is "
+        "calibrated on up to `limit` problems of this file that choose no checkpoint of any model",
     )
     evaluator: EvaluatorRecipe = Field(
         description="training of the evaluator, without `model`, `data.paths` and `validation.paths`: it uses the "

@@ -2,15 +2,22 @@
 
 import json
 import shlex
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from quorum.api.calibration import check_size
 from quorum.generator.ssft.data import check_source
 from quorum.generator.ssft.recipe import SsftRecipe
-from quorum.models.model_folder import read_card, write_card
+from quorum.models.model_folder import read_card
 from quorum.pipelines.model_stages import place_model, samples_stage, scores_stage, training_stage
-from quorum.pipelines.sequential.chain import CALIBRATION, calibration_stage, found_source, found_stage
+from quorum.pipelines.sequential.chain import (
+    CALIBRATION,
+    TOO_FEW,
+    calibration_stage,
+    found_source,
+    found_stage,
+    place_calibration,
+    used_problems,
+)
 from quorum.pipelines.sequential.comparison import BASE, CONTROL, SCORES, SELF_SAMPLING, SEQUENCE, compare_samples
 from quorum.pipelines.sequential.recipe import GENERATOR, SAMPLES, VALIDATION_SAMPLES, AgainSection, SequentialRecipe
 from quorum.pipelines.stages import Stage, StageResult, input_settings, run_stages, stages_for, start_pipeline
@@ -50,19 +57,20 @@ def train(recipe: SequentialRecipe, folder: Path, *, overwrite: bool = False) ->
     learned = [recipe.samples.problems, *(recipe.evaluator.warmup.paths if recipe.evaluator.warmup else ())]
     if recipe.self_sampling is not None:
         learned.append(recipe.self_sampling.data.path)
-        if (validation := recipe.validation_samples) is not None:
-            check_size(len(list(read_problems([validation.problems]))[: validation.limit]))
     for path in learned:
         check_apart(((row.id, row.problem) for row in read_problems([path])), held_out, name=str(path))
+    used = used_problems(recipe)
+    if used is None and recipe.validation_samples is not None and is_first():
+        say(TOO_FEW)
 
     def place(stage: str, result: StageResult) -> None:  # at once, so that a failed test loses neither model
         if stage in PLACED:
             place_model(result.output, folder / PLACED[stage])
-        elif stage == CALIBRATION and (card := read_card(result.output)):
-            write_card(card, folder / EVALUATOR)
+        elif stage == CALIBRATION:
+            place_calibration(result.output, folder / EVALUATOR)
 
     stages = start_pipeline(recipe, folder)
-    done = run_stages(sequential_stages(recipe), stages, say=say, overwrite=overwrite, on_result=place)
+    done = run_stages(sequential_stages(recipe, used), stages, say=say, overwrite=overwrite, on_result=place)
     if is_first():
         _finish(recipe, folder, done)
     return folder / GENERATOR
@@ -78,8 +86,11 @@ def _finish(recipe: SequentialRecipe, folder: Path, done: Mapping[str, StageResu
     generators = {SEQUENCE: folder / GENERATOR, CONTROL: done[CONTROL].output, GENERATOR: done[GENERATOR].output}
     best, reason = recommend({name: _validation_accuracy(model) for name, model in generators.items()})
     options = ""
-    if recipe.self_sampling is not None:
-        best, reason, test = SEQUENCE, "The commands below sample as the test did.", recipe.test
+    if CALIBRATION in done and (card := read_card(done[CALIBRATION].output)) and card.calibration:
+        if best != SEQUENCE:
+            reason += f" First run `quorum calibrate` on samples of {generators[best]}."
+        reason += " The evaluator is calibrated for the sequence, sampled as in the test and in the commands below."
+        best, test = SEQUENCE, recipe.test
         options = f" --n {test.num_samples} --temperature {test.temperature:g} --top-p {test.top_p:g}"
         options += f" --top-k {test.top_k}" * bool(test.top_k) + f" --max-tokens {test.max_tokens}"
     models = shlex.join(["--generator", str(generators[best]), "--evaluator", str(folder / EVALUATOR)]) + options
@@ -111,8 +122,12 @@ def recommend(accuracies: Mapping[str, float | None]) -> tuple[str, str]:
     return best, f"Accuracy on validation problems: {listed}. Use the {TITLES[best]}{instead}."
 
 
-def sequential_stages(recipe: SequentialRecipe) -> list[Stage]:
-    """All stages in order. The last one measures what the evaluator adds, and compares the generators."""
+def sequential_stages(recipe: SequentialRecipe, used: Sequence[int] | None = None) -> list[Stage]:
+    """All stages in order. The last one measures what the evaluator adds, and compares the generators.
+
+    Args:
+        used: from `used_problems`; None leaves the evaluator uncalibrated.
+    """
     generator = first = training_stage(GENERATOR, recipe.generator, {})
     last, found = recipe.generator, {}
     if (section := recipe.self_sampling) is not None:
@@ -133,8 +148,14 @@ def sequential_stages(recipe: SequentialRecipe) -> list[Stage]:
     }
     tests = _test_stages(recipe, models)
     tests[SCORES] = scores_stage(f"test-{SCORES}", tests[SEQUENCE], evaluator)
+    test = recipe.test.model_copy(update={"examples": None}) if recipe.test.prompt else recipe.test
     if section is not None:
-        tests |= _chain_tests(recipe, {**models, SELF_SAMPLING: generator, EVALUATOR: evaluator}, tests[SEQUENCE])
+        greedy = test.model_copy(update={"num_samples": 1})
+        tests[SELF_SAMPLING] = samples_stage(f"test-{SELF_SAMPLING}", greedy, generator, greedy=True)
+    if used is not None and (held_out := recipe.validation_samples) is not None:
+        drawn = test.model_copy(update={"problems": held_out.problems, "limit": held_out.limit})
+        calibrated = calibration_stage(drawn, used, generator=models[SEQUENCE], evaluator=evaluator)
+        tests[SCORES] = scores_stage(f"test-{SCORES}", tests[SEQUENCE], calibrated, calibration={})
     comparison = Stage(
         name=COMPARISON,
         settings=input_settings(tests),
@@ -152,18 +173,6 @@ def _test_stages(recipe: SequentialRecipe, models: Mapping[str, Stage]) -> dict[
         stages[BASE] = samples_stage(f"test-{BASE}", test.model_copy(update={"num_samples": 1}), base, greedy=True)
         test = test.model_copy(update={"examples": None})
     return {name: samples_stage(f"test-{name}", test, model, greedy=True) for name, model in models.items()} | stages
-
-
-def _chain_tests(recipe: SequentialRecipe, models: Mapping[str, Stage], samples: Stage) -> dict[str, Stage]:
-    """Greedy test samples after self-sampling, and the sequence's `samples` with the calibrated scores it serves."""
-    test = recipe.test.model_copy(update={"examples": None}) if recipe.test.prompt else recipe.test
-    greedy = test.model_copy(update={"num_samples": 1})
-    stages = {SELF_SAMPLING: samples_stage(f"test-{SELF_SAMPLING}", greedy, models[SELF_SAMPLING], greedy=True)}
-    if (validation := recipe.validation_samples) is not None:
-        section = test.model_copy(update={"problems": validation.problems, "limit": validation.limit})
-        calibrated = calibration_stage(section, generator=models[SEQUENCE], evaluator=models[EVALUATOR])
-        stages[SCORES] = scores_stage(f"test-{SCORES}", samples, calibrated, calibration={})
-    return stages
 
 
 def generator_again(

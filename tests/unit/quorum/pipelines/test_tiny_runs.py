@@ -12,6 +12,7 @@ from quorum.cli import main
 from quorum.config import load_recipe
 from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.prompts import DEFAULT_VERDICT, PROGRAM_VERDICT, VerdictPrompt
+from quorum.pipelines.sequential.chain import used_problems
 from quorum.pipelines.sequential.recipe import SequentialRecipe
 from tests.end_to_end import test_train_self_training as rounds
 from tests.end_to_end import test_train_sequential as sequence
@@ -69,13 +70,46 @@ def test_tuning_samples_no_test_problem_and_the_run_reuses_its_stages(chain, cap
     [
         ("self_sampling.model.from=other", "starts from the generator"),
         ("self_sampling.data.path=test.jsonl", "test.jsonl"),
-        ("validation_samples.limit=5", "calibration needs at least 20"),
     ],
 )
 def test_a_chain_that_cannot_work_is_refused_before_it_trains(chain, setting, why, capsys):
     assert main([*chain, f"--set={setting}"]) == 2
     assert why in capsys.readouterr().err
     assert not Path("out/stages").exists()
+
+
+@pytest.mark.parametrize(
+    ("settings", "used"),
+    [
+        ([], []),
+        (["generator.validation.path=held-out.jsonl"], [0, 1, 2, 3]),
+        (["self_sampling.evaluation={path: held-out.jsonl, limit: 2}"], [0, 1]),
+        (["evaluator.validation={every: null}"], []),
+        (["evaluator.validation={every: 2}"], None),
+        (["validation_samples.limit=5"], None),
+    ],
+)
+def test_problems_that_choose_a_checkpoint_do_not_calibrate(chain, settings, used):
+    assert used_problems(load_recipe(SequentialRecipe, Path("recipe.yaml"), [*CHAIN, *settings])) == used
+
+
+@pytest.mark.slow
+def test_a_plain_sequence_calibrates_on_unused_problems_and_keeps_the_users_calibration(chain):
+    sequence.write_problems(Path("held-out.jsonl"), range(400, 450))
+    settings = ["validation_samples={problems: held-out.jsonl, limit: 20, num_samples: 6, max_tokens: 6}"]
+    settings += [
+        "evaluator.validation.every=2",
+        "generator.validation={path: held-out.jsonl, limit: 25, max_tokens: 4}",
+    ]
+    command = [*sequence.COMMAND, *(f"--set={setting}" for setting in settings)]
+    assert main(command) == 0
+    (samples,) = Path("out/stages").glob("calibration-samples-*/samples.jsonl")
+    assert {json.loads(line)["id"] for line in samples.read_text().splitlines()} == {f"p{i}" for i in range(425, 445)}
+    assert read_card(Path("out/evaluator")).calibration["num_problems"] == 20
+    assert main(["calibrate", str(samples), "--evaluator", "out/evaluator", "--risk", "0.3"]) == 0
+    own = read_card(Path("out/evaluator"))
+    assert main(command) == 0
+    assert read_card(Path("out/evaluator")) == own
 
 
 def test_only_an_evaluator_whose_card_says_so_reads_results():
