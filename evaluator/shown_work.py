@@ -23,6 +23,8 @@ _PRAISE = re.compile(
     re.IGNORECASE,
 )
 _PLANS = re.compile(r"\W*(?:to|let|first|step|we|given|start|since|for|if|here's how|the (?:problem|question))\b", re.I)
+_LABEL = re.compile(r"\b(?:step|part|case|method|solution) ?#?\d+\b|^[^\w\n]{0,8}\d+[.):][*\s]", re.I | re.MULTILINE)
+_NUMBER_OR_EQUALS = re.compile(r"\d+(?:[.,]\d+)*|=")
 _TOPIC = re.compile(r"\b(?!th[aeio]|wh|with|have|been|will|each|ever|from|answ|solu)[^\W\d_]{4}")  # the stem of a word
 
 
@@ -40,12 +42,13 @@ def without_remarks(solution: str, problem: str) -> str:
 
 
 def effort(solution: str, problem: str) -> Effort:
-    """Whether a text answers, and has mathematics apart from that answer and a copy of the question."""
+    """Whether a text answers, and has two numbers or equations beside that answer, labels and the question."""
     own = "" if len(solution.split()) > 3 and solution.strip() in problem else solution.replace(problem.strip(), "")
     answer = read_solution(own, problem=problem, as_written=True).answer
     if answer is None and read_solution(solution, problem=problem, last_number=False).answer is None:
         return "no answer"
-    return "worked" if re.search(r"[\d=]", own.replace(answer or "", "")) else "bare answer"
+    rest = _LABEL.sub("", own).replace(answer or "", "")
+    return "worked" if len(_NUMBER_OR_EQUALS.findall(rest)) > 1 else "bare answer"
 
 
 def _only_praises(sentence: str) -> bool:

@@ -46,6 +46,8 @@ from quorum.training.steps import TrainingJob
 from quorum.training.validation import keep_best, live_model
 
 HELD_OUT = "held-out.jsonl"  # in the run's `evaluations`: validation samples with the scores of the finished model
+NEAR_CHANCE = 0.55  # AUROC within problems
+EARLIEST_CHECK, MAX_CHECKED = 20, 100  # steps before a check without a validation, and its problems
 Scores = Sequence[Sequence[float | None]]  # of each candidate of each problem
 
 
@@ -149,6 +151,8 @@ def _train(run: EvaluatorRun) -> None:
                 state = save_checkpoint(session, state, validates=validates)
             if validates:
                 state = _validate(run, state, log)
+            if is_main and step + 1 == _check_step(run):
+                _warn_if_at_chance(run, state, log, is_validated=validates)
     write_model(session, state, _card(run, state))
 
 
@@ -203,6 +207,26 @@ def _validate(run: EvaluatorRun, state: TrainingState, log: TrainingLog) -> Trai
         f"{overall:.3f}"
     )
     return state
+
+
+def _check_step(run: EvaluatorRun) -> int:
+    """When to check that the evaluator learns: after a third of its steps, or at an earlier second validation."""
+    step, validation = max(run.main.num_steps // 3, EARLIEST_CHECK), run.recipe.validation
+    return min(step, 2 * validation.every) if validation and validation.every else step
+
+
+def _warn_if_at_chance(run: EvaluatorRun, state: TrainingState, log: TrainingLog, *, is_validated: bool) -> None:
+    """Between validations this measures the AUROC itself, which chooses no checkpoint."""
+    groups = [group for group in run.data.validation.groups if group.is_mixed][:MAX_CHECKED]
+    best = state.best_accuracy or 0.0
+    if groups and best < NEAR_CHANCE and not is_validated:
+        within, _ = aurocs(problem_scores(groups, run.session.process.map(partial(_scores, run), groups)))
+        best = max(best, within)
+    if groups and best < NEAR_CHANCE:
+        log.say(
+            f"warning: after {state.step:,} steps, the validation AUROC is at best {best:.2f}, and 0.5 is chance. If "
+            "it stays there, try another optimizer.lr, loss.listwise with data.max_candidates, or more problems."
+        )
 
 
 def _try_validation(run: EvaluatorRun) -> None:

@@ -95,6 +95,12 @@ def _failed_if_skipped(report):
     return report
 
 
+@pytest.fixture
+def cpu_with_bf16(monkeypatch):
+    """Without this, a training that asks for bf16 runs in fp32 on most processors."""
+    monkeypatch.setattr("quorum.training.session.cpu_has_bf16", lambda: True)
+
+
 @pytest.fixture(scope="module")
 def private_ray(tmp_path_factory):
     """Ray, kept on this machine. Without a cluster's settings in the home folder, it asks which cloud it runs in."""

@@ -6,6 +6,7 @@ import pytest
 
 import quorum
 from quorum.evaluator.local import LocalEvaluator
+from quorum.evaluator.shown_work import effort
 from quorum.models.scripted import ScriptedEngine
 
 QUESTION = "What is 17 times 23?"
@@ -58,7 +59,19 @@ def test_a_text_without_an_answer_scores_low(text):
     assert LocalEvaluator(Credulous()).score(QUESTION, [text])[0] < 0.1
 
 
-@pytest.mark.parametrize("text", ["381", r"\boxed{381}", "After careful thought, the answer is 381."])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "381",
+        r"\boxed{381}",
+        "After careful thought, the answer is 381.",
+        r"Step 1: \boxed{381}",
+        "1. Think.\n2. Answer.\n3. \\boxed{381}",
+        "**Step 1:** Read.\n**Step 2:** \\boxed{381}",
+        r"x = \boxed{381}",
+        r"I tried 3 ways. \boxed{381}",
+    ],
+)
 def test_a_bare_answer_scores_less_than_a_worked_one(text):
     bare, worked = LocalEvaluator(Credulous()).score(QUESTION, [text, RIGHT])
     assert 0.1 < bare < 0.5 < worked
@@ -78,6 +91,13 @@ def test_the_model_does_not_read_praise(praised):
     LocalEvaluator(plain := Credulous()).score(QUESTION, [WRONG])
     LocalEvaluator(flattered := Credulous()).score(QUESTION, [praised])
     assert flattered.read == plain.read
+
+
+@pytest.mark.parametrize(
+    "work", ["Step 1: 3 * 3 = 9", "3 times 3 is 9.", r"\sqrt{81} = 9", "2x = 18", "She had 4, and got 5 more."]
+)
+def test_short_work_counts(work):
+    assert effort(f"{work}\n\\boxed{{9}}", "How many?") == "worked"
 
 
 def test_the_model_reads_a_long_solution_up_to_its_box():

@@ -241,6 +241,17 @@ def test_validation_scores_as_the_saved_model_does(make: Make, program_results: 
     assert scores == pytest.approx([row.reward_model_score for row in rows], abs=1e-5)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("every", "auroc", "steps"), [(1, 0.51, ["2"]), (None, 0.51, ["3"]), (None, 0.7, [])])
+def test_warns_early_if_the_auroc_stays_at_chance(make, every, auroc, steps, tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr("quorum.evaluator.train.EARLIEST_CHECK", 3)
+    monkeypatch.setattr("quorum.evaluator.train.aurocs", lambda _: (auroc, auroc))
+    model = train(make(validation={"paths": [tmp_path / "held-out.jsonl"], "every": every}), tmp_path / "run")
+    assert re.findall(r"warning: after (\d+) steps, the validation AUROC", capsys.readouterr().err) == steps
+    assert read_card(model).figures["best_step"] == 4
+
+
+@pytest.mark.usefixtures("cpu_with_bf16")
 def test_lora_and_bf16(make: Make, tmp_path: Path) -> None:
     run = {"max_steps": 2, "precision": "bf16", "gradient_checkpointing": True}
     model = train(make(lora={"rank": 2}, run=run), tmp_path / "run")

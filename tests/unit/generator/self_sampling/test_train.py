@@ -232,6 +232,7 @@ def test_warns_early_if_all_samples_fail(
     assert "samples so far failed. The model must already write such solutions" in capsys.readouterr().err
 
 
+@pytest.mark.usefixtures("cpu_with_bf16")
 def test_samples_in_bf16(start: tuple[Path, dict[str, Any]]) -> None:
     folder, recipe = start
     changes = {"evaluation": None, "sampling": {"max_tokens": 8}}

@@ -121,11 +121,13 @@ def test_accumulated_and_packed_batches_give_the_same_losses(architecture: str, 
     assert losses[0][-1] < losses[0][0] - 0.5
 
 
+@pytest.mark.usefixtures("cpu_with_bf16")
 def test_bf16_and_gradient_checkpointing_barely_change_the_losses(data: Path, tmp_path: Path) -> None:
     run = {**SETTINGS["run"], "precision": "bf16", "gradient_checkpointing": True}
     train(recipe(data), tmp_path / "plain")
     train(recipe(data, run=run), tmp_path / "changed")
     assert metrics(tmp_path / "changed", "loss") == pytest.approx(metrics(tmp_path / "plain", "loss"), abs=0.05)
+    assert metrics(tmp_path / "changed", "loss") != metrics(tmp_path / "plain", "loss")
 
 
 def test_stops_if_the_loss_is_not_finite(data: Path, tmp_path: Path) -> None:
