@@ -106,15 +106,13 @@ class Service:
                     raise ShuttingDown
                 yield events
 
-    async def first_load(self, request: Request | None = None, timeout_s: float | None = None) -> None:
+    async def first_load(self, request: Request, timeout_s: float | None = None) -> None:
         """Wait for the models if they have never been loaded. They decide the defaults of a request.
 
         Raises:
             HTTPException: 503 they are still loading at the request's time limit.
         """
-        if request is None:
-            await _until_ready(self.worker, time.monotonic() + TIMEOUT_S)
-        elif not self.worker.models:
+        if not self.worker.models:
             deadline = context_of(request).started + (timeout_s or self.settings.timeout_s or TIMEOUT_S)
             await unless_disconnected(request.receive, _until_ready(self.worker, deadline))
 

@@ -118,6 +118,24 @@ def test_a_hang_costs_only_its_own_scores(model):
         check_response("list", client.post("/solve", json={"question": "2 + 3? list", "timeout_s": 200}))
 
 
+@pytest.mark.slow
+def test_if_its_process_dies_the_samples_still_vote(model, served):
+    for route, body in CHOOSING.items():
+        response = served.client.post(route, json=body("2 + 3? dies"))
+        check_response("dies", response)
+        assert route == "/v1/rerank" or "boxed{6}" in response.text
+    stream = served.client.post("/solve", json={"question": "3 + 2? dies", "stream": True, "stop": "race"})
+    assert json.loads(stream.text.rpartition("data: ")[2])["degraded"]
+    assert served.client.post("/v1/score", json=SCORING["/v1/score"]("2 + 3? dies")).status_code == 503
+    check_response("list", served.client.post("/solve", json={"question": "4 + 1? list"}))
+
+
+@pytest.mark.parametrize("labels", [[5], [5.5], [["5", 5]], [{"answer": 5}], [None]])
+def test_the_labels_of_openrlhf_may_be_any_json(labels, served):
+    response = served.client.post("/get_reward", json={**SCORING["/get_reward"]("2 + 3? list"), "labels": labels})
+    assert response.json() == {"rewards": [0.875]}
+
+
 def command(name, folder, questions, *, model, evaluator):
     rows = [{"id": f"p{i}", "problem": question, "expected_answer": "5"} for i, question in enumerate(questions)]
     if name != "solve":
@@ -165,6 +183,18 @@ def test_after_an_outage_of_a_judge_only_the_missing_verdicts_are_paid(outage, n
         assert main(arguments) == 0
         assert sum("Verdict" in str(body) for body in judge.asked) == len(TEXTS) * NUM_VERDICTS
     assert is_scored(tmp_path)
+
+
+@pytest.mark.slow
+def test_after_an_outage_the_summary_counts_only_calls_that_were_sent(model, tmp_path, capsys):
+    refusal = {"status": 400, "content": "no"}
+    with ChatServer(lambda body: refusal if "late" in str(body["messages"]) else verdict(body)).running() as judge:
+        arguments = command(
+            "rerank", tmp_path, ["2 + 3?", "3 + 2? late"], model=model, evaluator=f"verdicts:{judge.url}"
+        )
+        assert main([*arguments, "--scoring", "lazy"]) == 1
+    num_sent = sum("Verdict" in str(body) for body in judge.asked)
+    assert f"took {num_sent} of {2 * len(TEXTS) * NUM_VERDICTS} calls" in capsys.readouterr().err
 
 
 def test_rerank_without_a_model_respects_the_lock_of_a_run_with_one(model, tmp_path, capsys):
