@@ -7,7 +7,7 @@ generator:
   model: {from: HuggingFaceTB/SmolLM2-135M}
   lora: {rank: 32, alpha: 32}
   data: [{path: "words:train", fields: {problem: problem, solution: program}}]
-  validation: {path: "words:validation", every: 170, max_tokens: 32}
+  validation: {path: "words:validation", limit: 100, every: 170, max_tokens: 32}  # the other 100 calibrate
   batch: {tokens: 512}
   optimizer: {lr: 1.0e-3, schedule: linear, warmup_steps: 10}
   run: {epochs: 4, checkpoint_every: 50}
