@@ -6,6 +6,7 @@ Only the module of the requested command is imported, so that `--help` is fast.
 import argparse
 import contextlib
 import difflib
+import gc
 import importlib
 import os
 import shlex
@@ -69,7 +70,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments = list(sys.argv[1:] if argv is None else argv)
     if "OMP_NUM_THREADS" not in os.environ:
         os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # NumPy's; its matrices are too small here to share
-    with _orderly_end(), inert_stdout():
+    with _orderly_end(), inert_stdout(), _fewer_collections(arguments):
         return _run(arguments)
 
 
@@ -112,6 +113,18 @@ def _run(arguments: list[str]) -> int:
     except OSError as error:
         return _fail(_failed_access(error), 1)
     return code
+
+
+@contextlib.contextmanager
+def _fewer_collections(arguments: Sequence[str]) -> Iterator[None]:
+    """A report keeps most objects that it makes, so searching them for garbage again and again is wasted time."""
+    thresholds = gc.get_threshold()
+    if arguments and arguments[0] in ("report", "compare", "demo"):
+        gc.set_threshold(100_000)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*thresholds)
 
 
 @contextlib.contextmanager

@@ -43,12 +43,18 @@ class ClusterChecks:
         self.num_left = num_checks * len(self.solutions)
         self.num_made = self._num_clear = 0
         self._sum = 0.0
+        self.mean = 0.5  # the expected result of the next call, from a uniform prior
+        self.call_weight = self.num_votes / self.num_left  # how much of the summed score one call stands for
+        self._totals: dict[tuple[str, float], float] = {}  # until the next result
 
     def next_calls(self, count: int) -> list[Call]:
         """Solutions start with different checks, in case that some checks are stricter than others."""
-        places = (divmod(self.num_made + i, len(self.solutions)) for i in range(min(count, self.num_left)))
-        firsts = ((self.solutions[solution][0], turn) for turn, solution in places)
-        return [(candidate, (candidate.sample + turn) % self._num_checks) for candidate, turn in firsts]
+        calls = []
+        for number in range(self.num_made, self.num_made + min(count, self.num_left)):
+            turn, solution = divmod(number, len(self.solutions))
+            candidate = self.solutions[solution][0]
+            calls.append((candidate, (candidate.sample + turn) % self._num_checks))
+        return calls
 
     def add(self, result: float | None) -> None:
         """Add the result of the next call."""
@@ -56,14 +62,13 @@ class ClusterChecks:
         self.results[self.num_made % len(self.solutions)].append(result)
         self.num_made, self.num_left = self.num_made + 1, self.num_left - 1
         self._num_clear, self._sum = self._num_clear + (result is not None), self._sum + (result or 0.0)
-
-    @property
-    def mean(self) -> float:
-        """The expected result of the next call, from a uniform prior."""
-        return (self._sum + 1) / (self._num_clear + 2)
+        self.mean = (self._sum + 1) / (self._num_clear + 2)
+        self._totals.clear()
 
     def scores(self, missing: float | None) -> list[float | None]:
         """The score of each solution if all its missing checks gave this result, or failed."""
+        if self._num_checks == 1:
+            return [results[0] if results else missing for results in self.results]
         scores: list[float | None] = []
         for results in self.results:
             clear = [result for result in results if result is not None]
@@ -73,6 +78,11 @@ class ClusterChecks:
 
     def total(self, strategy: Strategy, missing: float) -> float:
         """What the strategy ranks the cluster by, with this result for the missing checks; 0 and 1 give its bounds."""
+        if (key := (strategy.name, missing)) not in self._totals:
+            self._totals[key] = self._total(strategy, missing)
+        return self._totals[key]
+
+    def _total(self, strategy: Strategy, missing: float) -> float:
         scores = self.scores(missing)
         if strategy.rank_by == "max":
             return max(score or 0.0 for score in scores)
@@ -80,11 +90,6 @@ class ClusterChecks:
             is_open = (len(results) < self._num_checks for results in self.results)
             scores = [missing if still else strategy.vote(s) for s, still in zip(scores, is_open, strict=True)]
         return sum(len(same) * (score or 0.0) for same, score in zip(self.solutions, scores, strict=True))
-
-    @property
-    def call_weight(self) -> float:
-        """How much of the summed score one call stands for."""
-        return self.num_votes / (self.num_made + self.num_left)
 
     def variance(self, num_more: int = 0) -> float:
         """Of the summed score, also after more calls. The missing results are beta-binomial at worst."""
@@ -148,7 +153,8 @@ class Lazy:
     def next_round(self, clusters: Sequence[ClusterChecks], strategy: Strategy, k: int) -> Round:
         sums = {cluster: cluster.total(strategy, cluster.mean) for cluster in clusters}
         leader, *others = sorted(clusters, key=lambda cluster: (-sums[cluster], -cluster.num_votes))
-        variances = {cluster: leader.variance() + cluster.variance() for cluster in others}
+        own_variance = leader.variance()
+        variances = {cluster: own_variance + cluster.variance() for cluster in others}
         leads = {c: (sums[leader] - sums[c]) / math.sqrt(variance) for c, variance in variances.items() if variance}
         rival = min(leads, key=leads.__getitem__, default=None)
         if rival is None or leads[rival] >= MIN_LEAD:
@@ -223,8 +229,10 @@ def score_by_rule(
     for cluster in checked:
         columns = cluster.solutions, cluster.results, cluster.scores(None), cluster.scores(cluster.mean)
         for same, results, score, estimate in zip(*columns, strict=True):
-            scores |= {candidate.sample: score for candidate in same if results}
-            estimates |= {candidate.sample: estimate for candidate in same}
+            for candidate in same:
+                estimates[candidate.sample] = estimate
+                if results:
+                    scores[candidate.sample] = score
     return PartialScores(scores, estimates, num_calls, sum(cluster.num_left for cluster in checked), num_rounds)
 
 

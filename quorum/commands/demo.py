@@ -8,13 +8,11 @@ import socket
 import sys
 import textwrap
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from importlib.resources import as_file
-from itertools import groupby
-from operator import itemgetter
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import quorum
 from quorum.embedded import DEMO_SAMPLES
@@ -22,12 +20,15 @@ from quorum.errors import QuorumError
 from quorum.installation import install_command, installed_version, local_model_command
 from quorum.terminal import inert
 
+if TYPE_CHECKING:
+    from quorum.reranking.grading.grade import GradedProblem
+
 WHAT_THE_SAMPLES_ARE = (
     "Solutions to GSM8K problems by Qwen2.5-Coder-0.5B-Instruct (4-bit weights), scored by a probe of the same model."
 )
 QUESTION = "Tom has 3 boxes with 12 pens each. He gives away 5 pens. How many pens does Tom have now?"
 START_S = 120.0
-Rows = list[dict[str, Any]]
+STRATEGY = "w.rr.majk"
 Post = Callable[[str, dict[str, Any]], dict[str, Any]]
 
 
@@ -44,15 +45,14 @@ def run(args: argparse.Namespace) -> int:
     from quorum.loading.by_name import has_embedded
     from quorum.samples.write import atomic_file
 
-    content = gzip.decompress(DEMO_SAMPLES.read_bytes())
     if args.rows is not None:
         with atomic_file(args.rows) as file:
-            file.write(content)
+            file.write(gzip.decompress(DEMO_SAMPLES.read_bytes()))
         print(inert(f"wrote the sample data to {args.rows}"), file=sys.stderr)
         return 0
     print(WHAT_THE_SAMPLES_ARE + "\n", flush=True)
     with as_file(DEMO_SAMPLES) as path:
-        report = quorum.report(path, progress=True, workers=None)
+        report = quorum.report(path, progress=True)
     report.save(args.output)
     print(report, flush=True)
     print(inert(f"wrote {args.output / 'report.html'} and three more files"), file=sys.stderr)
@@ -60,48 +60,35 @@ def run(args: argparse.Namespace) -> int:
         print(inert(f"\nThe rest of the demo asks the server. To add it, run: {install_command('serve')}"))
     elif has_embedded("generator"):
         with _server() as post:
-            _show_reranking(list(map(json.loads, content.splitlines())), post)
+            _show_reranking(report.samples.graded.problems, post)
             _show_solving(post)
     command = "make serve" if os.environ.get("MAKELEVEL") else local_model_command("serve")
     print(inert(f"\nTo ask a real model your own questions (it downloads 6.2 GB once), run: {command}"))
     return 0
 
 
-def _show_reranking(rows: Rows, post: Post) -> None:
-    problems = [list(samples) for _, samples in groupby(rows, key=itemgetter("id"))]
-    outcomes = [(_is_right(samples, "majority"), _is_right(samples, None)) for samples in problems]
-    rescued = [samples for samples, outcome in zip(problems, outcomes, strict=True) if outcome == (False, True)]
+def _show_reranking(problems: Sequence["GradedProblem"], post: Post) -> None:
+    from quorum.reranking.graded import is_correct, winners
+
+    outcomes = [tuple(is_correct(p, winner) for winner in winners(p, ["maj1", STRATEGY], seed=0)) for p in problems]
+    rescued = [problem for problem, outcome in zip(problems, outcomes, strict=True) if outcome == (False, True)]
     if not rescued:
         return
-    samples = max(rescued, key=_votes_behind)
-    candidates = [{"text": row["generation"], "score": row["reward_model_score"]} for row in samples]
-    reply = post("/v1/rerank", {"question": samples[0]["problem"], "candidates": candidates, "strategy": "w.rr.majk"})
+    shown = max(rescued, key=lambda problem: max(map(len, problem.clusters)) - sum(problem.is_right))
+    candidates = [{"text": candidate.generation, "score": candidate.score} for candidate in shown.candidates]
+    reply = post("/v1/rerank", {"question": shown.problem.text, "candidates": candidates, "strategy": STRATEGY})
     print(
         f"\n# POST /v1/rerank: the vote is wrong, and the verifier right\n\n"
         f"This problem was picked for that. It happens on {len(rescued)} of the {len(problems)} problems, and the "
-        f"opposite on {outcomes.count((True, False))}.\n\n{textwrap.fill(samples[0]['problem'], 100)}\n\n"
+        f"opposite on {outcomes.count((True, False))}.\n\n{textwrap.fill(shown.problem.text, 100)}\n\n"
         f"  {'answer':<10}votes  score sum"
     )
     for cluster in reply["clusters"][:4]:
         print(f"  {cluster['answer']:<10}{cluster['count']:>5}{cluster['score_sum']:>11.2f}")
     print(
         f"\nThe vote says {reply['clusters'][0]['answer']}. With the scores, the answer is {reply['answer']}, "
-        f"and GSM8K's is {samples[0]['expected_answer']}."
+        f"and GSM8K's is {shown.problem.expected_answer}."
     )
-
-
-def _choice(samples: Rows, strategy: str | None) -> "quorum.Reranked":
-    texts, scores = ([row[name] for row in samples] for name in ("generation", "reward_model_score"))
-    return quorum.rerank(texts, scores, problem=samples[0]["problem"], strategy=strategy)
-
-
-def _is_right(samples: Rows, strategy: str | None) -> bool:
-    return quorum.grade(_choice(samples, strategy).answer, expected=samples[0]["expected_answer"])
-
-
-def _votes_behind(samples: Rows) -> int:
-    choice = _choice(samples, None)
-    return max(choice.votes.values()) - choice.votes.get(choice.answer or "", 0)
 
 
 def _show_solving(post: Post) -> None:

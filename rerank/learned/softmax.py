@@ -17,6 +17,7 @@ from quorum.types import FloatArray
 
 MAX_STEPS = 50
 TOLERANCE = 1e-3  # of the loss, which is summed over problems
+MAX_LOGIT = 300.0  # up to which a softmax needs no shift against overflow
 MIN_PROB = 1e-12
 
 
@@ -42,6 +43,10 @@ class Groups:
     def starts_G(self) -> IntArray:
         return self.sizes_G.cumsum() - self.sizes_G
 
+    @cached_property
+    def group_R(self) -> IntArray:
+        return np.repeat(np.arange(len(self.sizes_G)), self.sizes_G)
+
     def only(self, is_kept_G: BoolArray) -> "Groups":
         is_kept_R = np.repeat(is_kept_G, self.sizes_G)
         rows = self.features_RF[is_kept_R], self.is_right_R[is_kept_R]
@@ -57,9 +62,11 @@ class Groups:
     def probs(self, weights_F: FloatArray) -> tuple[FloatArray, FloatArray]:
         """The probability of each row, (R,), and of the right rows of each group, (G,)."""
         logits_R = self.features_RF @ weights_F
-        probs_R = np.exp(logits_R - np.repeat(np.maximum.reduceat(logits_R, self.starts_G), self.sizes_G))
-        probs_R /= np.repeat(np.add.reduceat(probs_R, self.starts_G), self.sizes_G)
-        return probs_R, np.maximum(np.add.reduceat(probs_R * self.is_right_R, self.starts_G), MIN_PROB)
+        if abs(logits_R).max(initial=0.0) > MAX_LOGIT:
+            logits_R -= np.maximum.reduceat(logits_R, self.starts_G)[self.group_R]
+        probs_R = np.exp(logits_R)
+        probs_R /= np.bincount(self.group_R, probs_R)[self.group_R]
+        return probs_R, np.maximum(np.bincount(self.group_R, probs_R * self.is_right_R), MIN_PROB)
 
     def losses(self, weights_F: FloatArray, num_problems: int) -> FloatArray:
         """The negative log-likelihood of each problem; (P,)."""
@@ -89,9 +96,12 @@ class Regression:
     def __init__(self, groups: Groups, prior: Prior) -> None:
         self._is_used_F = ~np.isnan(prior.mean_F)
         self._std_F, self._l2 = prior.std_F[self._is_used_F], prior.l2
-        self._groups = replace(groups, features_RF=groups.features_RF[:, self._is_used_F] / self._std_F)
+        self._groups = replace(
+            groups, features_RF=np.asfortranarray(groups.features_RF[:, self._is_used_F] / self._std_F)
+        )
         self._mean_F = self._weights_F = prior.mean_F[self._is_used_F] * self._std_F
         self._inverse_FF: FloatArray | None = None
+        self._last: tuple[bytes, FloatArray, FloatArray] | None = None
 
     def fit(self, is_used_P: BoolArray | None = None) -> FloatArray:
         """The most probable weights, given some problems or all; 0 for unused features."""
@@ -121,22 +131,27 @@ class Regression:
                     break
             self._weights_F, loss, gradient_F = self._weights_F - length * step_F, new_loss, new_gradient_F
 
+    def _probs(self, weights_F: FloatArray) -> tuple[FloatArray, FloatArray]:
+        """The Hessian and the next fit start from the weights that were tried last."""
+        if self._last is None or self._last[0] != weights_F.tobytes():
+            self._last = weights_F.tobytes(), *self._groups.probs(weights_F)
+        return self._last[1:]
+
     def _objective(self, weights_F: FloatArray, importance_G: FloatArray) -> tuple[float, FloatArray]:
         groups, distance_F = self._groups, weights_F - self._mean_F
-        probs_R, right_G = groups.probs(weights_F)
-        errors_R = probs_R * (1 - groups.is_right_R / np.repeat(right_G, groups.sizes_G))
-        gradient_F = (errors_R * np.repeat(importance_G, groups.sizes_G)) @ groups.features_RF + self._l2 * distance_F
+        probs_R, right_G = self._probs(weights_F)
+        errors_R = probs_R * (1 - groups.is_right_R / right_G[groups.group_R])
+        gradient_F = (errors_R * importance_G[groups.group_R]) @ groups.features_RF + self._l2 * distance_F
         return float(self._l2 * distance_F @ distance_F / 2 - importance_G @ np.log(right_G)), gradient_F
 
     def _inverse_hessian(self, importance_G: FloatArray) -> FloatArray:
         """With several right rows in a group the loss is not convex, so the curvature is kept at least the prior's."""
         groups = self._groups
-        probs_R, right_G = groups.probs(self._weights_F)
+        probs_R, right_G = self._probs(self._weights_F)
         hessian_FF = self._covariance(probs_R, importance_G)
-        if groups.is_right_R.sum() > len(right_G):
-            hessian_FF -= self._covariance(
-                probs_R * groups.is_right_R / np.repeat(right_G, groups.sizes_G), importance_G
-            )
+        if groups.is_right_R.sum() == len(right_G):
+            return np.asarray(np.linalg.inv(hessian_FF + self._l2 * np.eye(len(hessian_FF))))
+        hessian_FF -= self._covariance(probs_R * groups.is_right_R / right_G[groups.group_R], importance_G)
         values_F, vectors_FF = np.linalg.eigh(hessian_FF)
         inverse_FF: FloatArray = vectors_FF / (values_F.clip(min=0) + self._l2) @ vectors_FF.T
         return inverse_FF
@@ -146,6 +161,6 @@ class Regression:
         groups = self._groups
         weighted_RF = groups.features_RF * probs_R[:, None]
         means_GF = np.add.reduceat(weighted_RF, groups.starts_G)
-        weighted_RF *= np.repeat(importance_G, groups.sizes_G)[:, None]
+        weighted_RF *= importance_G[groups.group_R][:, None]
         covariance_FF: FloatArray = weighted_RF.T @ groups.features_RF - means_GF.T * importance_G @ means_GF
         return covariance_FF

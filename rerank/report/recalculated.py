@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from random import Random
 
+from quorum.answers.extract import without_thinking
 from quorum.answers.policy import Policy
 from quorum.reranking.display.numbers import counted, interval, p_value, percent, points
 from quorum.reranking.estimators.estimates import Estimate, Metric, estimate, summarise
@@ -71,7 +72,7 @@ def recalculated_vote(
     is_unread = [not c.generation for problem in written for c in problem.candidates]
     if len(written) < min(MIN_PROBLEMS, len(problems)) or sum(is_unread) > MAX_UNREAD * len(is_unread):
         return None
-    corrected = [recalculated_problem(problem, policy) for problem in written]
+    corrected = [recalculated_problem(_only_slips(problem), policy) for problem in written]
     if not (num_corrected := sum(bool(c.corrections) for problem in corrected for c in problem.candidates)):
         return None
     before, after = _vote(written, n, seed), _vote(corrected, n, seed)
@@ -106,6 +107,18 @@ def _text(problem: GradedProblem, candidate: Candidate) -> str:
     """What `rerank` would recalculate. Empty for a long solution, of which only the end is kept."""
     excerpt = (problem.excerpts or {}).get(candidate.sample, Excerpt())
     return excerpt.text[excerpt.num_reasoning_chars :] if excerpt.num_chars <= MAX_WHOLE else ""
+
+
+def _only_slips(problem: GradedProblem) -> GradedProblem:
+    """Without the texts whose marks show that there is nothing to correct, so that they are not read again."""
+
+    def is_sound(candidate: Candidate) -> bool:
+        excerpt, text = (problem.excerpts or {})[candidate.sample], without_thinking(candidate.generation)
+        return excerpt.text.strip() == text.strip() and all(mark[2] for mark in excerpt.marks(problem.problem.text))
+
+    return replace(
+        problem, candidates=tuple(replace(c, generation="") if is_sound(c) else c for c in problem.candidates)
+    )
 
 
 def _with_texts(problem: GradedProblem) -> GradedProblem:

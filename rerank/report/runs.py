@@ -236,7 +236,7 @@ def _is_wanted(key: MetricKey, n: int, ks: Sequence[int], top_ns: Sequence[int])
 class _Record(BaseModel):
     """Part of a file of the report; fields that a comparison does not need are ignored."""
 
-    model_config = ConfigDict(extra="ignore", strict=True, frozen=True)
+    model_config = ConfigDict(extra="ignore", strict=True, frozen=True, defer_build=True)
 
 
 def _known(name: str) -> str:

@@ -6,7 +6,7 @@ problem on which the model never agrees ends early too.
 
 There is no guarantee. Short solutions finish first, so they count for more than in a full vote.
 
-The solver and the replay both use `Race`. They differ only in where the finished samples come from.
+The solver uses `Race`. The replay in `timeline.py` computes the same leads for many races at once.
 """
 
 from collections import Counter

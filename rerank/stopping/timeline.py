@@ -3,7 +3,8 @@
 Time is counted in tokens. Every running sample is assumed to get the same speed, however many run, and prompts to take
 no time. That fits a server with room to spare.
 
-Shapes: P problems, Q games (a problem with its samples in one order), N samples of a game, S slots.
+Shapes: P problems, Q games (a problem with its samples in one order), N samples of a game, S slots, C clusters,
+V votes.
 """
 
 from collections.abc import Sequence
@@ -13,7 +14,7 @@ import numpy as np
 
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.stopping.bets import BoolArray, IntArray
-from quorum.reranking.stopping.race import ROUNDING, Race
+from quorum.reranking.stopping.race import ROUNDING
 from quorum.reranking.stopping.replay import random_orders
 from quorum.types import FloatArray
 
@@ -60,6 +61,8 @@ class Games:
         self.positions_QN = np.concatenate([random_orders(p, num_orders, seed)[:, :budget] for p in problems])
         self._lengths_QN = self._ordered(lengths)
         self._labels_QN = self._ordered([np.array([-1 if x is None else x for x in p.labels]) for p in problems])
+        clusters = range(int(self._labels_QN.max()) + 1)
+        self._is_right_QC = np.array([list(map(p.is_correct, clusters)) for p in problems], bool).repeat(num_orders, 0)
         self._starts: dict[int, FloatArray] = {}
 
     @property
@@ -89,21 +92,31 @@ class Games:
         starts_QN = self._batches(slots) if in_batches else self._schedule(slots)
         arrival_QN = (starts_QN + self._lengths_QN).argsort(axis=1, kind="stable")
         weights_QN = np.ones(arrival_QN.shape) if weights is None else self._ordered(weights)
-        arriving = (np.take_along_axis(x, arrival_QN, axis=1) for x in (self._labels_QN, weights_QN, self.positions_QN))
-        right, used = [], []
-        for game, columns in enumerate(zip(*arriving, strict=True)):
-            problem = self.problems[game // self.num_orders]
-            race, totals = Race(lead, budget=budget or self.budget, min_score=min_score), dict[int, float]()
-            for label, weight, position in zip(*(column.tolist() for column in columns), strict=True):
-                race.add(None if label < 0 else label, weight, problem.candidates[position].score)
-                if label >= 0:  # a sample that has failed still votes for the answer
-                    totals[label] = totals.get(label, 0.0) + weight
-                if race.reason is not None and not (in_batches and race.num_finished % slots):
-                    break
-            used.append(race.num_finished)
-            right.append(_chance_right(totals, problem))
-        counts_QN = arrival_QN.argsort(axis=1) < np.array(used)[:, None]
-        return np.array(right).reshape(-1, self.num_orders), self._spending(counts_QN, starts_QN)
+        arriving = np.arange(len(arrival_QN))[:, None], arrival_QN
+        labels_QN, weights_QN = self._labels_QN[arriving].astype(np.int64), weights_QN[arriving]
+        counts_QN = self._voters(min_score)[arriving] if min_score else labels_QN >= 0
+        finished_N = np.arange(1, self.budget + 1)
+        needed_N = lead * (1 - finished_N / (budget or self.budget))
+        is_over_QN = _leads(labels_QN, weights_QN, counts_QN, needs_two=min_score > 0) >= needed_N - ROUNDING
+        is_over_QN &= finished_N % (slots if in_batches else 1) == 0
+        is_over_QN[:, -1] = True
+        used_Q1 = is_over_QN.argmax(axis=1, keepdims=True) + 1
+        right_Q = self._chance_right(np.where(finished_N <= used_Q1, labels_QN, -1), weights_QN)
+        return right_Q.reshape(-1, self.num_orders), self._spending(arrival_QN.argsort(axis=1) < used_Q1, starts_QN)
+
+    def _voters(self, min_score: float) -> BoolArray:
+        """The samples that add to a lead. One that scores too low still votes for the answer; (Q, N)."""
+        scores = [np.array([c.score for c in problem.candidates], dtype=float) for problem in self.problems]
+        return (self._labels_QN >= 0) & ~(self._ordered(scores) < min_score)
+
+    def _chance_right(self, labels_QN: IntArray, weights_QN: FloatArray) -> FloatArray:
+        """The share of right answers among those with the largest total; (Q,)."""
+        games_V, labels_V = np.nonzero(labels_QN >= 0)[0], labels_QN[labels_QN >= 0]
+        totals_QC = np.full(self._is_right_QC.shape, -1.0)
+        totals_QC[games_V, labels_V] = 0.0
+        np.add.at(totals_QC, (games_V, labels_V), weights_QN[labels_QN >= 0])
+        leads_QC = totals_QC >= totals_QC.max(axis=1, keepdims=True, initial=0.0) - ROUNDING
+        return np.asarray((leads_QC & self._is_right_QC).sum(axis=1) / leads_QC.sum(axis=1).clip(min=1))
 
     def in_order(self, used_Q: IntArray | FloatArray, slots: int) -> Spending:
         """The cost of a rule that counts the first samples of each game, whenever they finish."""
@@ -148,7 +161,18 @@ class Games:
         return ordered_QN
 
 
-def _chance_right(totals: dict[int, float], problem: GradedProblem) -> float:
-    most = max(totals.values(), default=0.0)
-    leaders = [label for label, total in totals.items() if total >= most - ROUNDING]
-    return sum(map(problem.is_correct, leaders)) / len(leaders) if leaders else 0.0
+def _leads(labels_QN: IntArray, weights_QN: FloatArray, counts_QN: BoolArray, *, needs_two: bool) -> FloatArray:
+    """`Race.lead` after each sample, in all games at once; (Q, N)."""
+    games_Q, weights_QN, margins_QN = np.arange(len(labels_QN)), weights_QN * counts_QN, np.zeros(labels_QN.shape)
+    totals_QC, sizes_QC = np.zeros((2, len(games_Q), labels_QN.max() + 2))  # the last column is for no answer
+    (first_Q, second_Q), leader_Q = np.zeros((2, len(games_Q))), np.full(len(games_Q), -1)
+    for sample, label_Q in enumerate(labels_QN.T):
+        total_Q = totals_QC[games_Q, label_Q] = totals_QC[games_Q, label_Q] + weights_QN[:, sample]
+        second_Q = np.where(label_Q == leader_Q, second_Q, np.maximum(second_Q, np.minimum(first_Q, total_Q)))
+        leader_Q, first_Q = np.where(total_Q > first_Q, label_Q, leader_Q), np.maximum(first_Q, total_Q)
+        margins_QN[:, sample] = first_Q - second_Q
+        if needs_two:
+            sizes_QC[games_Q, label_Q] += counts_QN[:, sample]
+            margins_QN[:, sample] *= (sizes_QC[games_Q, leader_Q] != 1) | (sample == 0)
+    sums_QN = weights_QN.cumsum(axis=1)
+    return np.asarray(margins_QN * counts_QN.cumsum(axis=1) / np.where(sums_QN > 0, sums_QN, 1.0))

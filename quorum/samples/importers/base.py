@@ -26,7 +26,7 @@ Place = tuple[Path, int]  # file and line
 class Record(BaseModel):
     """Base of the record models. Types are strict, and unknown fields stay available in `model_extra`."""
 
-    model_config = ConfigDict(extra="allow", strict=True, frozen=True, protected_namespaces=())
+    model_config = ConfigDict(extra="allow", strict=True, frozen=True, protected_namespaces=(), defer_build=True)
 
     def kept(self, *names: str) -> Fields:
         """The unknown fields with these names that are present and not null."""

@@ -6,9 +6,11 @@ are shown as their source.
 """
 
 import html
+import operator
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Any, Literal
 from xml.etree.ElementTree import Element
 
@@ -43,15 +45,18 @@ REFUSED_COMMAND = re.compile(
 )
 
 FORMULA = re.compile(
-    r"(?<!\\)\\\[(?P<bracket>.{1,400}?)\\\]"
+    r"(?=[\\$])(?:(?<!\\)\\\[(?P<bracket>.{1,400}?)\\\]"
     r"|(?<!\\)\\\((?P<paren>.{1,400}?)\\\)"
     r"|\$\$(?P<dollars>[^$]{1,400})\$\$"
     r"|(?<![\\$\w])\$(?!\s)(?P<dollar>(?:\\\$|[^$\n]){1,400}(?<![\s\\]))\$(?![\d$])"
-    r"|(?P<boxed>\\boxed(?=\{))",
+    r"|(?P<boxed>\\boxed(?=\{)))",
     re.DOTALL,
 )
 PROSE = re.compile(r"[A-Za-z]{3,} [A-Za-z]{3,}")  # `$5 for lunch and 6$` is money, not mathematics
 LATEX_IN_ANSWER = re.compile(r"\\[A-Za-z]|[\^_{}]")
+# Numbers and plain words, which do not change the layout of a formula
+LITERAL = re.compile(r"((?<=\\text\{)[A-Za-z ][A-Za-z0-9 ',.:/()-]*(?=\})|(?<![\d.^_])\d+(?:\.\d+)?)")
+PLACEHOLDERS = tuple(str(7000 + number) for number in range(MAX_LATEX))
 
 MathTree = list[Any]  # [tag, text], [tag, child, ...] or [tag, {attribute: value}, ...]; children are trees
 Segments = list[str | int]  # plain text, and indices of formulas
@@ -118,6 +123,28 @@ def to_mathml(latex: str, *, is_block: bool = False) -> MathTree | None:
     """
     if len(latex) > MAX_LATEX or REFUSED_COMMAND.search(latex):
         return None
+    parts = LITERAL.split(latex)
+    if (layout := _layout(tuple(parts[::2]), is_block)) is None:
+        return _converted(latex, is_block)
+    return _filled(layout, dict(zip(PLACEHOLDERS, parts[1::2], strict=False)))
+
+
+@lru_cache(maxsize=2048)
+def _layout(around_literals: tuple[str, ...], is_block: bool) -> MathTree | None:
+    r"""The tree with placeholders, which most formulas share with others. None if one is split, as in `\frac12`."""
+    placeholders = PLACEHOLDERS[: len(around_literals) - 1]
+    tree = _converted("".join(map(operator.add, around_literals, (*placeholders, ""))), is_block)
+    written = repr(tree)
+    return tree if all(written.count(repr(placeholder)) == 1 for placeholder in placeholders) else None
+
+
+def _filled(layout: MathTree, literals: Mapping[str, str]) -> MathTree:
+    if isinstance(last := layout[-1], str):
+        return [*layout[:-1], literals[last].replace(" ", "\u00a0")] if last in literals else layout
+    return [_filled(part, literals) if isinstance(part, list) else part for part in layout]
+
+
+def _converted(latex: str, is_block: bool) -> MathTree | None:
     from latex2mathml.converter import Converter
 
     try:
@@ -166,7 +193,7 @@ def _rebuild(element: Element, *, depth: int) -> MathTree:
         raise ValueError(text)
     attributes = {
         name: value
-        for name, value in sorted(element.attrib.items())
+        for name, value in sorted(element.items())
         if name in ALLOWED_ATTRIBUTES and ALLOWED_VALUE.fullmatch(value) and value != "inline"
     }
     children = [_rebuild(child, depth=depth + 1) for child in element]
@@ -180,13 +207,20 @@ Marked = list[str | int | dict[Kind, Segments]]
 _KINDS: tuple[Kind, ...] = ("mark", "wrong", "right")
 
 
-def marked_segments(text: str, formulas: Formulas, *, answer: tuple[int, int] | None = None) -> Marked:
+def marked_segments(
+    text: str,
+    formulas: Formulas,
+    *,
+    answer: tuple[int, int] | None = None,
+    marks: Iterable[tuple[int, int, bool]] | None = None,
+) -> Marked:
     """Split a solution into text, formulas and marked parts. A formula with a marked part is marked as a whole.
 
     Args:
         answer: where the answer stands.
+        marks: the `claims` of the text, if they were read before.
     """
-    spans = _apart(claims(text), answer)
+    spans = _apart(claims(text) if marks is None else marks, answer)
     found: Marked = []
     first = last = 0
     for start, end, segment in formulas.pieces(text):

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import accumulate
 from typing import Any
 
+from quorum.arithmetic.claims import claims
 from quorum.reranking.clusters import Cluster
 from quorum.reranking.display.names import stem
 from quorum.reranking.graded import is_correct, strategy_names, winners
@@ -116,7 +117,7 @@ def _samples(problem: GradedProblem, formulas: Formulas, models: Mapping[str, in
             place.get(c.sample),
             None if c.score is None else round(c.score, 6),
             None if c.model is None else models[c.model],
-            _text(c.generation, formulas, starts.get(c.sample)),
+            _text(problem, c, formulas, starts.get(c.sample)),
         ]
         for c in _listed(problem)
     ]
@@ -146,10 +147,13 @@ def _typeset_from(problem: GradedProblem, clusters: Sequence[Cluster], max_chars
     return starts
 
 
-def _text(generation: str, formulas: Formulas, start: int | None) -> Marked | None:
+def _text(problem: GradedProblem, candidate: Candidate, formulas: Formulas, start: int | None) -> Marked | None:
+    generation, excerpt = candidate.generation, (problem.excerpts or {}).get(candidate.sample)
     if start is None or not generation:
         return [generation] if generation else None
-    return [*filter(None, [generation[:start]]), *marked_segments(generation[start:], formulas)]
+    text, question = generation[start:], problem.problem.text
+    marks = excerpt.marks(question) if excerpt and excerpt.text == text else claims(text, question)
+    return [*filter(None, [generation[:start]]), *marked_segments(text, formulas, marks=marks)]
 
 
 def _by_votes(clusters: Sequence[Cluster]) -> list[Cluster]:
