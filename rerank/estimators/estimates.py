@@ -110,6 +110,11 @@ def estimate(
     return [Estimate("first", 1, None, first, "exact", 0.0), *found]
 
 
+def estimate_votes(problems: Sequence[GradedProblem], sizes: Sequence[int], *, seed: int = 0) -> list[Estimate]:
+    """Only the majority vote at each number of samples; see `estimate`."""
+    return _estimates(build_ballots(problems), sizes, [Measure(VOTE, None)], seed=seed)
+
+
 def estimate_parameters(
     problems: Sequence[GradedProblem],
     *,
@@ -225,22 +230,23 @@ def _check(ballots: Sequence[Ballot], sizes: Sequence[int], measures: Sequence[M
 def _exact_values(ballots: Sequence[Ballot], sizes: Sequence[int], measures: Sequence[Measure]) -> FloatArray:
     """The expectation over subsets where a formula gives it, NaN elsewhere; (S, P, M)."""
     values_SPM = np.zeros((len(sizes), len(ballots), len(measures)))
+    needs_scores = any(name in STRATEGIES and STRATEGIES[name].needs_scores for name, _ in measures)
     for p, ballot in enumerate(ballots):
         if ballot.num_correct:
-            curves = _curves(ballot, np.asarray(sizes))
+            curves = _curves(ballot, np.asarray(sizes), needs_scores=needs_scores)
             for m, measure in enumerate(measures):
                 values_SPM[:, p, m] = _exact(ballot, measure, np.asarray(sizes), *curves)
     return values_SPM.clip(max=1.0)  # a sum of probabilities can round to just above 1
 
 
-def _curves(ballot: Ballot, sizes_S: IntArray) -> tuple[FloatArray, FloatArray, FloatArray]:
+def _curves(ballot: Ballot, sizes_S: IntArray, *, needs_scores: bool) -> tuple[FloatArray, FloatArray, FloatArray]:
     """The exact values of pass, maj1 and rr.all; (S,) each."""
     num_samples = ballot.num_samples
     passed_S = np.array([pass_at_k(num_samples, ballot.num_correct, n) for n in sizes_S.tolist()])
     vote_S, best_S = np.full(len(sizes_S), np.nan), np.zeros(len(sizes_S))
     if num_samples <= MAX_EXACT_SAMPLES or not ballot.correct:
         vote_S = _vote(ballot)[sizes_S - 1]
-    if ballot.num_scored_correct:
+    if needs_scores and ballot.num_scored_correct:
         scores = [None if np.isnan(score) else score for score in ballot.scores.tolist()]
         best_S = rr_all_curve(scores, ballot.is_correct.tolist(), sizes_S.tolist())
     return passed_S, np.where(sizes_S == 1, passed_S, vote_S), best_S

@@ -217,9 +217,9 @@ def compare_unpaired(a_P: FloatArray, b_P: FloatArray, *, seed: int = 0) -> Comp
     difference, pooled_P = float(a_P.mean() - b_P.mean()), np.concatenate([a_P, b_P])
     differences_B = _resampled_means(columns(a_P), seed) - _resampled_means(columns(b_P), seed + 1)
     low, high = np.quantile(differences_B, [TAIL, 1 - TAIL]).tolist()
-    if high - low < ROUNDING:  # no value varies, but up to this share of other problems may
-        share = wilson_interval(0, min(len(a_P), len(b_P)))[1]
-        low, high = (difference + share * (end * max(1.0, abs(difference)) - difference) for end in (-1, 1))
+    if high - low < ROUNDING or min(len(a_P), len(b_P)) < 2 * MIN_SUCCESSES:  # too little spread to resample
+        unseen, largest = wilson_interval(0, min(len(a_P), len(b_P)))[1], max(1.0, float(np.ptp(pooled_P)))
+        low, high = low - unseen * (largest + low), high + unseen * (largest - high)
     stream, centered_P = np.random.default_rng(seed), pooled_P - pooled_P.mean()
     seen = abs(centered_P[: len(a_P)].sum()) - ROUNDING * len(pooled_P)
     num_as_large = sum(bool(abs(stream.permutation(centered_P)[: len(a_P)].sum()) >= seen) for _ in range(NUM_FLIPS))

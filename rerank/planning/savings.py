@@ -10,7 +10,7 @@ from typing import Any
 from quorum.charts import Line, line_chart, linear_axis
 from quorum.reranking.display.names import colour
 from quorum.reranking.display.numbers import percent, points
-from quorum.reranking.estimators.estimates import estimate, sample_size_grid
+from quorum.reranking.estimators.estimates import estimate_votes, sample_size_grid
 from quorum.reranking.estimators.intervals import compare
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.planning.costs import TokenCounts, count_tokens
@@ -137,4 +137,4 @@ def _per_sample(counts: TokenCounts) -> float:
 
 def _votes(problems: Sequence[GradedProblem], sizes: Sequence[int], seed: int) -> list[FloatArray]:
     """The accuracy of the majority vote on each problem, for each number of samples."""
-    return [e.values for e in estimate(problems, sample_sizes=sizes, ks=(), top_ns=(), seed=seed) if e.name == VOTE]
+    return [e.values for e in estimate_votes(problems, sizes, seed=seed)]

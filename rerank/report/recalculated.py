@@ -7,12 +7,11 @@ from random import Random
 from quorum.answers.extract import without_thinking
 from quorum.answers.policy import Policy
 from quorum.reranking.display.numbers import counted, interval, p_value, percent, points
-from quorum.reranking.estimators.estimates import Estimate, Metric, estimate, summarise
+from quorum.reranking.estimators.estimates import Metric, estimate_votes, summarise
 from quorum.reranking.estimators.intervals import compare
 from quorum.reranking.graded import recalculated_problem
 from quorum.reranking.grading.excerpts import MAX_WHOLE, Excerpt
 from quorum.reranking.grading.grade import GradedProblem
-from quorum.reranking.strategies import VOTE
 from quorum.types import Candidate
 
 MIN_CHARS, SHARE = 200_000, 0.08  # it reads so many characters, or this share of the excerpts if that is more
@@ -75,14 +74,10 @@ def recalculated_vote(
     corrected = [recalculated_problem(_only_slips(problem), policy) for problem in written]
     if not (num_corrected := sum(bool(c.corrections) for problem in corrected for c in problem.candidates)):
         return None
-    before, after = _vote(written, n, seed), _vote(corrected, n, seed)
+    before, after = (estimate_votes(side, [n], seed=seed)[0] for side in (written, corrected))
     (accuracy,) = summarise([replace(after, name="recalculated")], seed=seed)
     gain = compare(after.values, before.values, seed=seed)
     return RecalculatedVote(accuracy, gain.difference, gain.low, gain.high, gain.p_value, len(written), num_corrected)
-
-
-def _vote(problems: Sequence[GradedProblem], n: int, seed: int) -> Estimate:
-    return next(e for e in estimate(problems, sample_sizes=[n], ks=(), top_ns=(), seed=seed) if e.name == VOTE)
 
 
 def _affordable(problems: Sequence[GradedProblem], n: int, seed: int) -> tuple[list[GradedProblem], int]:

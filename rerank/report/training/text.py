@@ -16,6 +16,8 @@ def training_conclusion(run: TrainingProgress) -> str:
     if run.change.reward is None:
         return text
     reward = f"reward {_effect(run.change.reward, is_share=run.reward_range == (0, 1))}"
+    if run.num_checked and direction(run.change.reward) == direction(run.change.pass_at_1) == 0:
+        return "Neither accuracy nor the reward changed significantly"
     return f"{text}; the {reward}" if run.num_checked else f"The {reward}"
 
 
@@ -46,7 +48,9 @@ def samples_label(run: TrainingProgress) -> str:
 def _findings(run: TrainingProgress) -> list[str]:
     sentences, rows = [], run.windows or run.steps
     if (change := run.change) is not None:
-        first, last = (f"{'steps' if run.windows else 'step'} {_steps(row)}" for row in (rows[0], rows[-1]))
+        first, last = (
+            f"{'steps' if row.first_step < row.last_step else 'step'} {_steps(row)}" for row in (rows[0], rows[-1])
+        )
         pairing = f"paired on {counted(change.num_paired, 'problem')}" if change.num_paired else "on other problems"
         sentences.append(f"Pass@1 at {last} against {first}, {pairing}: {_figures(change.pass_at_1, is_share=True)}.")
         if change.reward is not None:

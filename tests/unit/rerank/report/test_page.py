@@ -22,6 +22,7 @@ from quorum.reranking.report.page.formulas import (
     MAX_LATEX,
     Formulas,
     MathTree,
+    _converted,
     to_mathml,
 )
 from quorum.reranking.report.page.problems import page_data
@@ -335,3 +336,10 @@ def test_every_section_can_be_reached() -> None:
     ids = {attributes.get("id") for _, attributes in page.elements}
     links = [str(a["href"])[1:] for tag, a in page.elements if tag == "a"]
     assert {"samples", "findings", "strategies", "problems", "settings"} <= set(links) <= ids
+
+
+@pytest.mark.parametrize(
+    "latex", [r"\frac{7001}{7000}", r"\frac12 + x^23", r"3.5 \text{ red pens}", r"\sqrt[3]{.5}", r"a\hspace{2em}5 cm"]
+)
+def test_a_shared_layout_gives_the_same_tree_as_a_conversion(latex: str) -> None:
+    assert to_mathml(latex) == _converted(latex, False) is not None
