@@ -1,4 +1,5 @@
-"""Check the calculations in a solution with exact arithmetic, and correct its slips. Start with `claims.py`.
+"""Check the calculations in a solution, and correct its slips. Start with `claims.py`.
 
-A text becomes `tokens`, then `equations` between `expressions`, then `claims`. `recalculation.py` builds on those.
+A text becomes `tokens`, then `equations` between `expressions`, then `claims` made of `steps`. `other_meanings` and
+`slips` say why a step is false. `recalculation.py` builds on those.
 """

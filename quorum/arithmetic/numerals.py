@@ -1,14 +1,16 @@
 """The numbers in a text, read and written in the text's own format."""
 
-import math
 import re
-from dataclasses import dataclass
-from fractions import Fraction
+from decimal import ROUND_HALF_UP, Decimal
 from functools import lru_cache
+from itertools import islice
+from typing import NamedTuple
 
 from quorum.answers.parsing.notations import writes_commas
 
-MAX_CHARS = 80
+MAX_CHARS = 50_000  # of a solution or a question
+MAX_DIGITS = 80
+MAX_NUMBERS = 1_000  # that are read of a text
 
 _SPACE = r"\\,|[\u00a0\u202f\u2009]"
 # Small models garble the groups of a long result: 98,455, 522 and 552,3176.
@@ -17,16 +19,18 @@ _MISGROUPED = re.compile(r"[1-9]\d{0,2}(?:, {0,2}\d{3,4})+")
 NUMERAL = (
     rf"{_GARBLED}|(?:[0-9]++|(?<![\w.)])\.[0-9]++)(?:(?:,\\!|[.,]|\{{,\}})[0-9]++|(?:{_SPACE})[0-9]{{3}}(?![0-9]))*+"
 )
-_NUMERAL = re.compile(NUMERAL)
+EXPONENT = (  # of scientific notation
+    r"(?:[eE][-+−]?\d\d?| ?(?:[x×*·]|\\times|\\cdot) ?10\^(?:[-−]?\d\d?|\{[-−]?\d\d?\}|\([-−]?\d\d?\)))(?![\d^!]|\.\d)"
+)
+_NUMERAL = re.compile(rf"(?=[0-9.])({NUMERAL})(?:{EXPONENT})?")
 _FORMAT = (
-    r"(?P<whole>[1-9]\d{{0,2}}(?P<group>{group})\d{{3}}(?:(?P=group)\d{{3}})*|\d*)(?:(?P<point>{point})(?P<part>\d+))?"
+    r"(?!0\d)(?:[1-9]\d{{0,2}}(?P<group>{group})\d{{3}}(?:(?P=group)\d{{3}})*|\d*)(?:(?P<point>{point})(?P<part>\d+))?"
 )
 _WITH_POINT = re.compile(_FORMAT.format(group=rf",\\!|,|\{{,\}}|{_SPACE}", point=r"\."))
 _WITH_COMMA = re.compile(_FORMAT.format(group=rf"\.|{_SPACE}", point=r",|\{,\}"))
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Numeral:
+class Numeral(NamedTuple):
     """A number without a sign, at its place in a text.
 
     Attributes:
@@ -35,43 +39,66 @@ class Numeral:
 
     start: int
     end: int
-    value: Fraction
+    value: Decimal
     decimals: int
     group: str
     point: str
 
     @property
-    def unit(self) -> Fraction:
+    def unit(self) -> Decimal:
         """The value of its last place."""
-        return Fraction(1, 10**self.decimals)
+        return Decimal(1).scaleb(-self.decimals)
 
-    def spell(self, value: Fraction, decimals: int) -> str:
-        """Another value in the same format."""
-        whole, part = divmod(int(rounded(value, decimals) * 10**decimals), 10**decimals)
-        return f"{whole:,}".replace(",", self.group) + (f"{self.point}{part:0{decimals}}" if decimals else "")
+    @property
+    def last_place(self) -> Decimal:
+        """The value of its last place that is not 0."""
+        return Decimal(1).scaleb(int(self.value.normalize().as_tuple().exponent))
+
+    def __str__(self) -> str:
+        whole, _, part = f"{self.value:,.{self.decimals}f}".partition(".")
+        return whole.replace(",", self.group) + (part and self.point + part)
 
 
-def rounded(value: Fraction, decimals: int) -> Fraction:
+def rounded(value: Decimal, decimals: int) -> Decimal:
     """Halves round up, as at school."""
-    return Fraction(math.floor(value * 10**decimals + Fraction(1, 2)), 10**decimals)
+    return value.quantize(Decimal(1).scaleb(-decimals), ROUND_HALF_UP)
+
+
+def digits(value: Decimal) -> tuple[int, ...]:
+    """Without zeros at either end."""
+    return value.normalize().as_tuple().digits
+
+
+def power_of_ten(exponent: str) -> Decimal:
+    return Decimal(1).scaleb(int(re.findall(r"-?\d+", exponent.replace("−", "-"))[-1]))
 
 
 def numerals(text: str) -> list[Numeral]:
+    """The first MAX_NUMBERS. In scientific notation, only the mantissa counts."""
     has_commas = writes_commas(text)
-    return [numeral for match in _NUMERAL.finditer(text) if (numeral := read_numeral(match, has_commas=has_commas))]
+    found = (read_numeral(match[1], match.start(), has_commas=has_commas) for match in _NUMERAL.finditer(text))
+    return list(islice(filter(None, found), MAX_NUMBERS))
 
 
-def read_numeral(match: re.Match[str], *, has_commas: bool) -> Numeral | None:
-    """None for digits that are no single number, such as `1,2,3`."""
-    parts = _parts(match[0], has_commas) if len(match[0]) <= MAX_CHARS else None
-    return None if parts is None else Numeral(match.start(), match.end(), *parts)
+@lru_cache(maxsize=64)
+def given_values(problem: str) -> frozenset[Decimal]:
+    """The numbers of a question, their fractional parts, and what they become as rates."""
+    values = {numeral.value for numeral in numerals(problem[:MAX_CHARS])}
+    return frozenset(y for x in values for y in (x, x % 1, x / 100, 1 + x / 100, 1 - x / 100))
+
+
+def read_numeral(written: str, start: int, *, has_commas: bool) -> Numeral | None:
+    """None for digits that are no single number, such as `1,2,3` or `0945`."""
+    parts = _parts(written, has_commas) if len(written) <= MAX_DIGITS else None
+    return None if parts is None else Numeral(start, start + len(written), *parts)
 
 
 @lru_cache(maxsize=16_384)
-def _parts(written: str, has_commas: bool) -> tuple[Fraction, int, str, str] | None:
+def _parts(written: str, has_commas: bool) -> tuple[Decimal, int, str, str] | None:
     written = written.partition(", ")[0] if has_commas else written
     match = (has_commas and _WITH_COMMA.fullmatch(written)) or _WITH_POINT.fullmatch(written)
+    figures = "".join(filter(str.isdigit, written))
     if match is None:
-        return (Fraction(re.sub(r"\D", "", written)), 0, ",", ".") if _MISGROUPED.fullmatch(written) else None
+        return (Decimal(figures), 0, ",", ".") if _MISGROUPED.fullmatch(written) else None
     decimals, point = len(match["part"] or ""), match["point"] or ("," if match.re is _WITH_COMMA else ".")
-    return Fraction(int(re.sub(r"\D", "", written)), 10**decimals), decimals, match["group"] or "", point
+    return Decimal(f"{figures}e-{decimals}"), decimals, match["group"] or "", point

@@ -1,101 +1,158 @@
-"""Equations that are false as arithmetic, but may mean something else."""
+"""Equations that are false as arithmetic, but may mean something else. They are neither marked nor corrected."""
 
 import re
-from fractions import Fraction
+from collections.abc import Callable, Iterable
+from decimal import Decimal
+from functools import lru_cache
+from typing import NamedTuple
 
-from quorum.arithmetic.equations import NEAR, Equation, Side
-from quorum.arithmetic.expressions import Operation, is_single, operands, operations
+from quorum.arithmetic.expressions import is_single, operands, operations
+from quorum.arithmetic.numerals import MAX_CHARS, digits, given_values
+from quorum.arithmetic.other_values import with_one_change, with_other_brackets
+from quorum.arithmetic.slips import has_wrong_digit, is_close, is_slip, loses_place
+from quorum.arithmetic.steps import Claim, Step
+from quorum.arithmetic.work import spend
 
 REACH = 120  # characters around an equation that can change its meaning
+UNIT_FACTORS = 1.609344, 1.8, 2.2, 2.20462, 2.54, 3.28084, 3.6, 4.184, 7, 8, 12, 16, 24, 52, 60, 365, 1024, 3600
 
 _OTHER_SYSTEM = re.compile(
-    r"\b[pb]?mod(?:ulo|ular)?\b|\\equiv|≡|\bbase[- ]\$?(?:\d|two|eight)|\b(?:binary|octal|hexadecimal|xor)\b"
-    r"|\b(?:units?|ones|last) digit|\boperat(?:ion|or)\b.{0,40}\bdefined"
-    r"|\bdefine.{0,40}(?:\boperat|[a-z] ?\* ?[a-z]\b)",
-    re.IGNORECASE,
+    r"[^a-z](?:[pb]?mod(?:ulo|ular)?\b|equiv\b|base[- ]\$?(?:\d|two|eight)|(?:binary|octal|hexadecimal|xor)\b"
+    r"|(?:units?|ones|last) digit|operat(?:ion|or)\b.{0,40}\bdefined|define.{0,40}(?:\boperat|[a-z] ?\* ?[a-z]\b))"
 )
-_TESTED = re.compile(r"\b(?:whether|(?:check|see|test|verify) if|suppose|claims?|wrote|mistakenly)\b[^.\n]*\Z", re.I)
+_TESTED = re.compile(r"\b(?:whether|(?:check|see|test|verify) if|suppose|claims?|wrote|mistakenly)\b")
 _REFUTED = re.compile(
-    r"\W{0,3}\?|[^.=]*?(?:\.[^.=]*?)?(?:\b(?:not (?:true|hold|satisf|possible|correct|equal|valid|work|a solution)"
-    r"|false|incorrect|wrong|impossible|contradict|absurd)|n't (?:hold|work|true|match)|[✗❌])",
-    re.IGNORECASE,
+    r"\W{0,3}\?|(?:[^.=]*+\.)?[^.=]*?(?:\b(?:not (?:true|hold|satisf|possible|correct|equal|valid|work|a solution)"
+    r"|false|incorrect|wrong|impossible|contradict|absurd)|n't (?:hold|work|true|match)|[✗❌])"
 )
-_REMAINDER = re.compile(r"remainder|left over|\bR ?\d|\brest\b|余", re.IGNORECASE)
-_DASH_OR_SHARE = re.compile(r"[-–] |\d+/\d+ of [a-z]")  # Ann - 3 * 4 = 12; 3/5 of the hats = 30
-_CARRY = re.compile(r"\b(?:carry|carried|borrow)(?: the)? \d(?![.,]?\d)", re.IGNORECASE)  # a column of a long sum
-_CLOCK = re.compile(r"\d ?[ap]\.?m\b|o'clock", re.IGNORECASE)
-_DIMENSIONS = [
-    set(units.split())
-    for units in (
-        "second sec minute min hour hr day week month year",
-        "mm cm m km millimeter centimeter meter metre kilometer inch inche foot feet ft yard mile",
-        "mg g kg milligram gram kilogram ounce oz pound lb ton",
-        "ml l milliliter liter litre ounce cup pint quart gallon",
-        "cent pennie nickel dime quarter dollar euro",
-        "kb mb gb tb",
-    )
-]
-_FACTORS = {Fraction(n) ** sign for n in (12, 16, 24, 60, 100, 1000, 3600) for sign in (1, -1)}
+_REMAINDER = re.compile(r".*(?:remainder|\br ?\d|余|\b(?:carry|carried|borrow)(?: the)? \d(?![.,]?\d))")
+_ROUNDED = re.compile(r".*(?:round\w* (?:up|down)|nearest (?:\$?\d|half|quarter|five))")
+_DASH_OR_SHARE = re.compile(r"[-–] |\d+/\d+ of [a-z]")
+_ACCOUNTING = re.compile(r"\d ?[-+] ?\$?\(\$?[\d,.]+\) ?[-+=]|^\(\$?[\d,.]+\) ?[-+] ?\$?\d")
 
 
-def has_other_arithmetic(text: str) -> bool:
-    """Whether a text calculates with remainders, in another base, or with operators of its own."""
-    return _OTHER_SYSTEM.search(text) is not None
+class Suspect:
+    """A false claim, with the text around it in lower case."""
+
+    def __init__(self, claim: Claim, text: str, problem: str) -> None:
+        self.equation, self.text, self.problem = claim.equation, text, problem[:MAX_CHARS]
+        start, end = claim.equation.start, claim.equation.end
+        self.before = text[max(0, start - REACH) : start].rpartition("\n")[2].rpartition(".")[2].lower()
+        self.written, self.after = text[start:end], text[end : end + REACH].lower()
+        self.steps = [step for step in claim.steps if not step.is_right]
 
 
-def may_mean_otherwise(equation: Equation, text: str, problem: str) -> bool:
-    left, right, start, end = equation.left, equation.right, equation.start, equation.end
-    if not (left.is_whole and right.is_whole) or is_single(left.expression):  # `25 = 5 * 4` tests or converts a value
+class Meaning(NamedTuple):
+    """Only this meaning excuses its example. A question stands before `|`."""
+
+    example: str
+    applies: Callable[[Suspect], object]
+
+
+def has_other_meaning(suspect: Suspect) -> bool:
+    spend(40 + len(suspect.problem) // 50)
+    try:
+        return any(meaning.applies(suspect) for meaning in MEANINGS.values())
+    except ArithmeticError:
         return True
-    after, names = text[end : end + REACH], {operation.name for operation in operations(left.expression)}
-    rest_of_line = after.partition("\n")[0]
-    return bool(
-        _TESTED.search(text[max(0, start - REACH) : start])
-        or _REFUTED.match(after)
-        or ("over" in names and _REMAINDER.search(rest_of_line))
-        or _CARRY.search(rest_of_line)
-        or _CLOCK.search(text, start, end + 10)
-        or text[end - 1] == "!"
-        or _DASH_OR_SHARE.match(text, start, end)
-        or "".join(text[start:end].split()) in "".join(problem.split())
-        or any(map(_adds_percent, operations(left.expression)))
-        or _converts(left, right)
-        or _has_other_unit(left, right)
-    )
 
 
-def _has_other_unit(left: Side, right: Side) -> bool:
-    """Whether words may explain a large error, or the sides differ by a power of ten."""
-    if not left.value or abs((ratio := right.value / left.value) - 1) < 2 * NEAR:
+def _of_step(applies: Callable[[Step], bool]) -> Callable[[Suspect], bool]:
+    return lambda suspect: any(map(applies, suspect.steps))
+
+
+def _gives(step: Step, values: Iterable[float]) -> bool:
+    """Whether the result is one of these values of its expression. A short one must match exactly."""
+    written, unit = float(step.result.value / step.scale), abs(float(step.result.unit / step.scale))
+    allowed = unit * (0.51 if abs(written) >= (10 if step.result.decimals else 100) * unit else 1e-6)
+    return any(abs(value - written) <= allowed for value in values)
+
+
+def _is_converted(step: Step) -> bool:
+    if not (step.value and step.result.value) or is_close(step):
         return False
-    is_scaled = any(abs(ratio / Fraction(10) ** power - 1) < NEAR / 10 for power in range(-12, 13) if abs(power) > 1)
-    return is_scaled or any(token.kind == "word" for token in left.tokens)
+    scale = Decimal(10) ** (3 * step.result.value / abs(step.value)).adjusted()
+    error = abs(abs(step.value) * scale - step.result.value)
+    if error <= step.slack * scale + min(step.result.last_place * 9 / 10, step.result.value / 50):
+        return True
+    return _gives(step, (float(step.expression.value) * factor**sign for factor in UNIT_FACTORS for sign in (1, -1)))
 
 
-def is_loose(equation: Equation, text: str) -> bool:
-    """Whether a right side that is a new expression need not equal the left: `2 + 3 + 4 = 2 + 3 = 5, 5 + 4 = 9`."""
-    sides = equation.left, equation.right
-    left, right = ([numeral.value for numeral in operands(side.expression)] for side in sides)
-    has_words = any(token.kind == "word" for side in sides for token in side.tokens)
+def _skips_step(suspect: Suspect, step: Step) -> bool:
+    """Whether one more number of the question leads from the value to the result."""
+    unused = given_values(suspect.problem) - {numeral.value for numeral in operands(step.expression)} - {0, 1}
+    old, new = step.value, step.result.value
+    spend(len(unused) // 4)
+    return any(abs(old - new) == x > 1 or old * x == new or new * x == old for x in unused)
+
+
+def _is_round_figure(step: Step) -> bool:
+    return is_close(step) and 2 * abs(step.value - step.result.value) <= step.result.last_place > step.value / 1000
+
+
+def _has_telling_words(suspect: Suspect) -> bool:
+    """Words may be units of different size. They are harmless if all terms have the same, or beside a plain slip."""
+    terms, unit = suspect.equation.left.words, suspect.equation.right.words[-1]
+    if len(set(terms)) > 1 and all(
+        one.name in ("plus", "minus") for one in operations(suspect.equation.left.expression)
+    ):
+        return True
+    if set(terms) == {unit}:
+        return False
+    if not any(terms):
+        return not all(map(is_slip, suspect.steps))
+    return not all(is_close(step) or has_wrong_digit(step) or loses_place(step) for step in suspect.steps)
+
+
+def _counts_time(step: Step) -> bool:
+    """On a clock, or with both the first and the last day."""
+    numbers, name = [one.value for one in operands(step.expression)], operations(step.expression)[0].name
+    if len(numbers) != 2 or name not in ("plus", "minus"):
+        return False
+    excess, unit = (step.result.value - step.value) * (1 if name == "plus" else -1), step.result.unit
+    has_minutes = excess == 40 * unit and all(x / unit % 100 < 60 and x / unit < 2400 for x in numbers)
+    return has_minutes or (excess in (-12, -24) and max(numbers) <= 24) or (name == "minus" and excess == -1)
+
+
+def _is_loose(suspect: Suspect) -> bool:
+    """Whether a right side that is a new expression need not equal the left."""
+    if suspect.steps:
+        return False
+    left, right, is_approximate = suspect.equation
+    old, new = ([numeral.value for numeral in operands(side.expression)] for side in (left, right))
+    is_scaled = digits(left.value) == digits(right.value)
     return (
-        left[: len(right)] == right
-        or has_words
-        or equation.is_approximate
-        or "\n" in text[equation.start : equation.end]
+        old[: len(new)] == new
+        or is_scaled
+        or any(left.words + right.words)
+        or is_approximate
+        or "\n" in suspect.written
     )
 
 
-def _adds_percent(operation: Operation) -> bool:
-    """`80 + 25% = 100` is how shops write it."""
-    kinds = {isinstance(operand, Operation) and operand.name == "percent" for operand in operation.operands}
-    return operation.name in ("plus", "minus") and len(kinds) == 2
+@lru_cache(maxsize=8)
+def _has_other_system(text: str) -> bool:
+    return "≡" in text or _OTHER_SYSTEM.search(f" {text.lower()}") is not None
 
 
-def _converts(left: Side, right: Side) -> bool:
-    """Whether two units of one kind meet without a rate, or the sides differ by a factor between units."""
-    written = " ".join(token.text for token in (*left.tokens, *right.tokens)).lower()
-    words = {word.removesuffix("s") for word in re.findall(r"[a-z]+", written)}
-    divisors = {word.removesuffix("s") for word in re.findall(r"(?:/|\bper|\ban?) ?\b([a-z]+)", written)}
-    if any(len(units & words - divisors) > 1 for units in _DIMENSIONS):
-        return True
-    return any(units & words for units in _DIMENSIONS) and right.value != 0 and left.value / right.value in _FACTORS
+MEANINGS = {
+    "not read whole": Meaning("x + 17 * 23 = 381", lambda s: not s.equation.is_whole),
+    "value first": Meaning("25 = 5 * 4", lambda s: is_single(s.equation.left.expression)),
+    "unfinished": Meaning("2 * 3 + 4 = 2 * 3", _is_loose),
+    "unknown words": Meaning("3 packs + 5 cans = 29 cans", _has_telling_words),
+    "other unit": Meaning("15 / 4700 = 3.19", _of_step(_is_converted)),
+    "other brackets": Meaning("17 + 26 * 3 = 129", _of_step(lambda s: _gives(s, with_other_brackets(s.expression)))),
+    "other sign": Meaning("80 + 4% = 83.2", _of_step(lambda s: _gives(s, with_one_change(s.expression)))),
+    "unwritten step": Meaning("The fee is $15.|17 * 23 = 406", lambda s: any(_skips_step(s, x) for x in s.steps)),
+    "round figure": Meaning("347 * 286 = 99,000", _of_step(_is_round_figure)),
+    "rounded on purpose": Meaning("17 * 23 = 395, rounded up", lambda s: _ROUNDED.match(s.before + s.after)),
+    "time": Meaning("945 + 230 = 1215", _of_step(_counts_time)),
+    "accounting": Meaning("940 + (31) + (21) = 888", lambda s: _ACCOUNTING.search(s.written)),
+    "dash or share": Meaning("3/5 of the hats * 2 = 1.3", lambda s: _DASH_OR_SHARE.match(s.written)),
+    "exclamation": Meaning("2 * 3 + 4 = 4 + 6!", lambda s: s.written.endswith("!")),
+    "remainder or carry": Meaning("7 + 8 + 6 = 23 (carry the 2)", lambda s: _REMAINDER.match(s.after)),
+    "tested": Meaning("Check whether 6 * 7 = 43.", lambda s: _TESTED.search(s.before)),
+    "refuted": Meaning("6 * 7 = 43, which is false.", lambda s: _REFUTED.match(s.after)),
+    "quoted": Meaning("Is 6*7=43?|6 * 7 = 43", lambda s: "".join(s.written.split()) in "".join(s.problem.split())),
+    "other system": Meaning("In base 8, 17 + 1 = 20", lambda s: any(map(_has_other_system, (s.problem, s.text)))),
+}
