@@ -11,6 +11,7 @@ from typing import Literal
 
 from quorum.errors import InputError
 from quorum.samples.fields.parse import shown, shown_keys
+from quorum.samples.rank_scores import raw_reward
 from quorum.types import Candidate
 
 MODEL = "model:"  # followed by a model's name
@@ -51,6 +52,11 @@ def logit(prob: float | None) -> float | None:
     return min(max(math.log(prob / (1 - prob)), -MAX_LOGIT), MAX_LOGIT)
 
 
+def _reward(candidate: Candidate) -> float | None:
+    reward = raw_reward(candidate.score)
+    return logit(candidate.score) if reward is None else reward
+
+
 # The features of a score: pooling, whether it takes the logit, and meaning. `score:NAME` reads the field NAME instead
 # of the evaluator's score. Rewards are scores that are not probabilities.
 _OF_SCORES: dict[str, tuple[Pooling, bool, str]] = {
@@ -60,6 +66,12 @@ _OF_SCORES: dict[str, tuple[Pooling, bool, str]] = {
     "summed_logit": ("sum", True, "the sum of the logits of {}, divided by the number of all solutions"),
 }
 _OF_REWARDS = ("score", "best_score", "summed_score")
+_OF_RAW_REWARDS = {  # instead of those of the score, which is near 1 for every large reward
+    "reward": ColumnFeature("reward", "the mean raw reward", "scores", _reward, low="[has|have] lower rewards"),
+    "best_reward": ColumnFeature(
+        "best_reward", "the best raw reward", "scores", _reward, "max", low="[has|have] lower rewards"
+    ),
+}
 _OTHERS = {
     feature.name: feature
     for feature in (
@@ -98,7 +110,7 @@ def column_feature(name: str) -> ColumnFeature | None:
             name, meaning, "models' names", lambda c: None if c.model is None else c.model == field, high=weaker
         )
     if kind not in _OF_SCORES:
-        return _OTHERS.get(name)
+        return _OTHERS.get(name) or _OF_RAW_REWARDS.get(name)
     pooling, takes_logit, meaning = _OF_SCORES[kind]
 
     def value(candidate: Candidate) -> float | None:
@@ -133,7 +145,8 @@ def score_features(candidates: Sequence[Candidate], fields: Sequence[str]) -> li
 
 def standard_features(candidates: Sequence[Candidate]) -> list[str]:
     """The names of the features of Quorum's own fields that at least half of the samples have."""
-    features = filter(None, map(column_feature, (*_OF_SCORES, *_OTHERS)))
+    are_rewards = sum(raw_reward(c.score) is not None for c in candidates) >= len(candidates) / 2
+    features = filter(None, map(column_feature, (*(_OF_RAW_REWARDS if are_rewards else _OF_SCORES), *_OTHERS)))
     return [f.name for f in features if sum(f.value(c) is not None for c in candidates) >= len(candidates) / 2]
 
 
