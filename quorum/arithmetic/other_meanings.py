@@ -27,6 +27,7 @@ _REFUTED = re.compile(
 )
 _REMAINDER = re.compile(r".*(?:remainder|\br ?\d|余|\b(?:carry|carried|borrow)(?: the)? \d(?![.,]?\d))")
 _ROUNDED = re.compile(r".*(?:round\w* (?:up|down)|nearest (?:\$?\d|half|quarter|five))")
+_COARSE = re.compile(r"significant (?:fig|dig)|nearest (?:\$?10+|ten|hundred|thousand|million|dollar|whole)\b")
 _DASH_OR_SHARE = re.compile(r"[-–] |\d+/\d+ of [a-z]")
 _ACCOUNTING = re.compile(r"\d ?[-+] ?\$?\(\$?[\d,.]+\) ?[-+=]|^\(\$?[\d,.]+\) ?[-+] ?\$?\d")
 
@@ -86,8 +87,11 @@ def _skips_step(suspect: Suspect, step: Step) -> bool:
     return any(abs(old - new) == x > 1 or old * x == new or new * x == old for x in unused)
 
 
-def _is_round_figure(step: Step) -> bool:
-    return is_close(step) and 2 * abs(step.value - step.result.value) <= step.result.last_place > step.value / 1000
+def _is_round_figure(suspect: Suspect, step: Step) -> bool:
+    """Rounded to two digits, or to more if words say so."""
+    if not is_close(step) or 2 * abs(step.value - step.result.value) > step.result.last_place:
+        return False
+    return len(digits(step.result.value)) <= 2 or bool(_COARSE.search(suspect.problem + suspect.after))
 
 
 def _has_telling_words(suspect: Suspect) -> bool:
@@ -144,7 +148,7 @@ MEANINGS = {
     "other brackets": Meaning("17 + 26 * 3 = 129", _of_step(lambda s: _gives(s, with_other_brackets(s.expression)))),
     "other sign": Meaning("80 + 4% = 83.2", _of_step(lambda s: _gives(s, with_one_change(s.expression)))),
     "unwritten step": Meaning("The fee is $15.|17 * 23 = 406", lambda s: any(_skips_step(s, x) for x in s.steps)),
-    "round figure": Meaning("347 * 286 = 99,000", _of_step(_is_round_figure)),
+    "round figure": Meaning("347 * 286 = 99,000", lambda s: any(_is_round_figure(s, x) for x in s.steps)),
     "rounded on purpose": Meaning("17 * 23 = 395, rounded up", lambda s: _ROUNDED.match(s.before + s.after)),
     "time": Meaning("945 + 230 = 1215", _of_step(_counts_time)),
     "accounting": Meaning("940 + (31) + (21) = 888", lambda s: _ACCOUNTING.search(s.written)),
