@@ -17,9 +17,8 @@ import numpy as np
 import numpy.typing as npt
 
 from quorum.errors import InputError
-from quorum.reranking.clusters import is_scored
+from quorum.reranking.clusters import is_scored, only_ranked
 from quorum.reranking.estimators.intervals import ConfidenceInterval, compare, exact_lower, interval
-from quorum.reranking.graded import has_rank_scores
 from quorum.reranking.grading.grade import GradedProblem, has_scores
 from quorum.reranking.scoring_rules import EXACT, replay_rule
 from quorum.reranking.stopping.monitor import Reason
@@ -312,9 +311,10 @@ def stopping_report(
     summaries: list[StopSummary] = []
     on_average: dict[str, str | None] = {}
     are_scored = has_scores(problems)
+    has_weights = are_scored and not any(only_ranked(problem.clusters) for problem in problems)
     rules = [parse_rule(text) for text in dict.fromkeys((*GUARANTEED_RULES, *EAGER_RULES, *COMPARED_RULES))]
     for strategy in settling_strategies():
-        if (are_scored and not has_rank_scores(problems)) or not STRATEGIES[strategy].needs_scores:
+        if has_weights or not STRATEGIES[strategy].needs_scores:
             replays = replay(problems, rules, strategy=strategy, num_orders=num_orders, seed=seed)
             chosen = most_eager([r for r in replays if str(r.rule) in EAGER_RULES])
             on_average[strategy] = None if chosen is None else str(chosen)
