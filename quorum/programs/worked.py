@@ -57,7 +57,7 @@ def _power(base: Number, exponent: Number) -> Number:
 
 def _round(value: Number, decimals: Number = Fraction(0)) -> Fraction:
     """Halves go away from zero, as in a shop. Python rounds them to the even digit."""
-    if abs(decimals) > MAX_DECIMALS:
+    if abs(int(decimals)) > MAX_DECIMALS:
         raise Stopped("too many decimals")
     unit = Fraction(10) ** -int(decimals)
     if isinstance(value, float) and 1000 * math.ulp(value) > unit:
