@@ -206,6 +206,11 @@ def _possible_replies(samples: CandidateSet) -> Sequence[Candidate]:
     return [c for c in whole if not c.is_literal] or whole or texts or samples.candidates[:1]
 
 
+def chosen_solution(selector: Selector, samples: CandidateSet) -> Candidate | None:
+    """Only the winner of `choose_answer`, which is faster, for candidates that come with their scores."""
+    return _winner(selector.rank(samples), samples.clusters) or choose_answer(selector, samples).winner
+
+
 def _winner(ranking: Ranking, clusters: Sequence[Cluster]) -> Candidate | None:
     if not ranking.answers:
         return None
