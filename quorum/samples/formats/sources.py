@@ -8,6 +8,7 @@ import itertools
 import re
 import sys
 import zlib
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, BinaryIO, cast
@@ -68,7 +69,7 @@ def _files_of(path: Path) -> list[Path]:
     if not path.is_dir():
         return [path]
     inside = sorted(file for file in path.iterdir() if file.is_file())
-    files = _data_among(inside) or list(filter(is_archive, inside))
+    files = _trainer_samples(path) or _data_among(inside) or list(filter(is_archive, inside))
     if not files and (path / "dataset_dict.json").is_file():
         splits = sorted(folder for folder in path.iterdir() if folder.is_dir())
         if len(splits) == 1:
@@ -81,11 +82,22 @@ def _files_of(path: Path) -> list[Path]:
     return files
 
 
+def _trainer_samples(folder: Path) -> list[Path]:
+    """The samples in the output folder of `train self-training`, or of TRL once it holds the model's own files."""
+    if (folder / "analysis.json").is_file():
+        patterns = (
+            f"stages/{split}-*/{name}.jsonl" for split in ("test", "validation") for name in ("graded", "samples")
+        )
+        return next(filter(None, (sorted(folder.glob(pattern)) for pattern in patterns)), [])
+    return sorted(folder.glob("completions/completions_*.parquet")) if (folder / "training_args.bin").is_file() else []
+
+
 def _files_of_run(folder: Path) -> list[Path]:
     """The samples in a folder for each step, in TRL's `completions`, or in the only subfolder.
 
     Raises:
-        InputError: the folders of the steps form several series, such as training and validation.
+        InputError: the folders of the steps form several series, such as training and validation, or their files
+            differ.
     """
     folders = sorted(path for path in folder.iterdir() if path.is_dir() and not path.name.startswith(_HIDDEN))
     if folder / "completions" in folders:
@@ -101,7 +113,13 @@ def _files_of_run(folder: Path) -> list[Path]:
             f"{folder}: the folder holds several series of steps: {', '.join(series)}. Name one of them, such as "
             f"{folder / series[-1]}"
         )
-    names = {file.name for file in in_steps}
+    names, num_steps = Counter(file.name for file in in_steps), len({file.parent for file in in_steps})
+    common = [name for name, count in names.items() if count == num_steps]
+    if common and (odd := next((file for file in in_steps if 2 * names[file.name] < num_steps), None)):
+        raise InputError(
+            f"{odd}: most steps have no such file, so it may belong to another run. Name the files to read, such as "
+            f"{folder / series[0] / common[0]}"
+        )
     return [file for file in files if file.name in names]  # also in `final`, which must not go unnoticed
 
 

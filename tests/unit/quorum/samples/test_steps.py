@@ -41,6 +41,11 @@ def test_steps_in_names(pattern: str, source: str, tmp_path: Path) -> None:
     assert f"(20, 100) from the names of the {source}" in counts.notes[-1]
 
 
+def test_the_folder_of_self_training_stands_for_its_test_samples(tmp_path: Path) -> None:
+    stages = (f"stages/{name}-0a1b2c3d4e5f/samples.jsonl" for name in ("test-0", "test-1", "validation-2"))
+    assert list(map(step_of, read_rows([write(tmp_path, "analysis.json", *stages)]))) == [0, 1]
+
+
 @pytest.mark.parametrize("pattern", ["seed_{}", "{}", "shard-{}-of-8", "step9_rank{}", "max_step_{}", "writer{}"])
 def test_seeds_and_shards_are_no_steps(pattern: str, tmp_path: Path) -> None:
     rows = read_rows([write(tmp_path, *(f"{pattern.format(i)}.jsonl" for i in (1, 2)))], one_step=True)
@@ -71,6 +76,7 @@ def test_steps_in_columns(records: list[dict[str, Any]], steps: set[float | None
         (["step-1/a", "step-2/a", "final/a"], "", "final/a.jsonl:1: no training step"),
         (["train-step1/a", "val-step1/a"], "", r"several series of steps: train-step\*, val-step\*"),
         (["epoch1_step1", "epoch1_step2", "epoch2_step1"], "", "count the training in two ways"),
+        (["step1/rl", "step1/sft", "step2/rl", "step3/rl"], "", "sft.jsonl: most steps have no such file"),
         (["step1", "step2"], "3", "no step 3. The steps are 1, 2"),
         (["a"], "update", "no training step in `update`"),
     ],

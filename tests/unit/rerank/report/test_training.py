@@ -80,7 +80,9 @@ def test_a_score_in_a_run_is_its_reward() -> None:
     assert [step.num_wrong_rewarded for step in report.training.steps] == [0, 8]
 
 
-@pytest.mark.parametrize("command", ["plan", "compare RUN", "train reranker -o OUT", "export --to nemo-skills -o OUT"])
+@pytest.mark.parametrize(
+    "command", ["rerank", "plan", "compare RUN", "train reranker -o OUT", "export --to nemo-skills -o OUT"]
+)
 def test_other_commands_ask_for_one_step(command: str, run: Path, capsys: pytest.CaptureFixture[str]) -> None:
     paths = {"RUN": str(run), "OUT": str(run.parent / "out")}
     assert main([*(paths.get(word, word) for word in command.split()), str(run)]) == 2
@@ -93,6 +95,12 @@ def test_graded_rows_keep_their_steps(name: str, run: Path, references: Path, tm
     assert main(["grade", str(run), "--references", str(references), "-o", str(graded)]) == 0
     assert quorum.report(graded).training.steps == quorum.report(run, references=references).training.steps
     assert [quorum.report(graded, fields={"step": step}).n for step in ("20", "none")] == [3, 6]
+
+
+def test_rerank_grades_one_step_by_the_references(run: Path, references: Path, tmp_path: Path) -> None:
+    output = tmp_path / "answers.jsonl"
+    assert main(["rerank", str(run), "--field", "step=20", "--references", str(references), "-o", str(output)]) == 0
+    assert [json.loads(line)["correct"] for line in output.read_text().splitlines()] == [True] * 10
 
 
 def test_references_are_not_overwritten(run: Path, references: Path) -> None:
