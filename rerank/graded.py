@@ -7,7 +7,7 @@ from typing import Any
 from quorum import answers
 from quorum.answers.policy import Policy
 from quorum.reranking.candidates import CandidateSet, answer_labels, candidate_set, tie_order
-from quorum.reranking.choose import choose_answer
+from quorum.reranking.choose import chosen_solution
 from quorum.reranking.clusters import Cluster, only_ranked
 from quorum.reranking.grading.grade import GradedProblem, has_scores
 from quorum.reranking.recalculation import recalculated
@@ -60,7 +60,8 @@ def winners(
 ) -> list[Candidate | None]:
     """The solution that each strategy chooses from all samples of a problem, as in `quorum rerank`."""
     samples = graded_set(problem, seed=seed)
-    return [choose_answer(StrategySelector(find_strategy(name), k, top_n), samples).winner for name in names]
+    selectors = (StrategySelector(find_strategy(name), k, top_n) for name in names)
+    return [chosen_solution(selector, samples) for selector in selectors]
 
 
 def is_correct(problem: GradedProblem, candidate: Candidate | None) -> bool | None:

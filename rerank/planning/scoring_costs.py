@@ -3,19 +3,20 @@
 Shapes: P problems.
 """
 
+import math
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import numpy as np
 
-from quorum.reranking.clusters import build_clusters, by_index
+from quorum.reranking.clusters import Cluster, build_clusters
 from quorum.reranking.display.numbers import points
 from quorum.reranking.graded import has_rank_scores
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.scoring_rules import SCORING_RULES, replay_rule
 from quorum.reranking.stopping.replay import random_orders
-from quorum.reranking.strategies import DEFAULT_K, STRATEGIES, WEIGHTED_VOTE, choose
-from quorum.types import FloatArray
+from quorum.reranking.strategies import DEFAULT_K, STRATEGIES, WEIGHTED_VOTE
+from quorum.types import Candidate, FloatArray
 
 MAX_DRAWS = 20_000  # samples in all replays of one rule in a report
 MAX_ORDERS = 8
@@ -41,24 +42,33 @@ def replay_scoring(
     problems: Sequence[GradedProblem], rule: str, *, n: int, num_orders: int, seed: int
 ) -> tuple[FloatArray, FloatArray, FloatArray]:
     """The accuracy, calls and rounds of the weighted vote over n random samples, (P,) each."""
-    runs = [
-        [_replayed(problem, rule, order[:n].tolist()) for order in random_orders(problem, num_orders, seed)]
-        for problem in problems
-    ]
-    accuracy_P, calls_P, rounds_P = np.array(runs).mean(axis=1).T
+    accuracy_P, calls_P, rounds_P = np.array([_replayed(p, [rule], n, num_orders, seed)[0] for p in problems]).T
     return accuracy_P, calls_P, rounds_P
 
 
-def _replayed(problem: GradedProblem, rule: str, places: Sequence[int]) -> tuple[float, int, int]:
-    """Answers that tie share the point. Without any score, the majority vote chooses."""
-    candidates = [replace(problem.candidates[place], sample=number) for number, place in enumerate(places)]
-    labels = [problem.labels[place] for place in places]
-    clusters = build_clusters(candidates, labels)
+def _replayed(problem: GradedProblem, rules: Sequence[str], n: int, num_orders: int, seed: int) -> FloatArray:
+    """The mean accuracy, calls and rounds of each rule, all on the same random samples; (rules, 3)."""
+    runs = []
+    for places in random_orders(problem, num_orders, seed)[:, :n].tolist():
+        drawn = enumerate(problem.candidates[place] for place in places)
+        candidates = [Candidate(sample=i, answer=c.answer, score=c.score, verdicts=c.verdicts) for i, c in drawn]
+        labels = [problem.labels[place] for place in places]
+        clusters = build_clusters(candidates, labels)
+        is_right = [problem.is_correct(labels[cluster.first_sample]) for cluster in clusters]
+        runs.append([_outcome(rule, clusters, is_right) for rule in rules])
+    return np.asarray(np.mean(runs, axis=0))
+
+
+def _outcome(rule: str, clusters: Sequence[Cluster], is_right: Sequence[bool]) -> tuple[float, int, int]:
+    """The weighted vote ranks by summed score, then by size. Answers that tie share the point."""
     asked = replay_rule(rule, STRATEGIES[WEIGHTED_VOTE], clusters, k=DEFAULT_K)
-    estimated = build_clusters([replace(c, score=asked.estimates.get(c.sample) or 0.0) for c in candidates], labels)
-    winners = choose(WEIGHTED_VOTE, estimated, first_sample=0, order=by_index)
-    num_right = sum(problem.is_correct(labels[winner.sample]) for winner in winners)
-    return num_right / max(1, len(winners)), asked.num_calls, asked.num_rounds
+    ranks = [
+        (cluster.rounded(math.fsum([asked.estimates[c.sample] or 0.0 for c in cluster.candidates])), len(cluster))
+        for cluster in clusters
+    ]
+    best = max(ranks, default=None)
+    leaders = [right for rank, right in zip(ranks, is_right, strict=True) if rank == best]
+    return sum(leaders) / max(1, len(leaders)), asked.num_calls, asked.num_rounds
 
 
 def scoring_costs(problems: Sequence[GradedProblem], n: int, *, seed: int) -> tuple[ScoringCost, ...]:
@@ -68,9 +78,8 @@ def scoring_costs(problems: Sequence[GradedProblem], n: int, *, seed: int) -> tu
     problems = problems[:: -(-len(problems) * n // MAX_DRAWS)]
     num_orders = min(MAX_ORDERS, max(1, MAX_DRAWS // (len(problems) * n)))
     costs: list[ScoringCost] = []
-    for rule in SCORING_RULES:
-        replayed = replay_scoring(problems, rule, n=n, num_orders=num_orders, seed=seed)
-        accuracy, calls, rounds = (float(values_P.mean()) for values_P in replayed)
+    means = np.mean([_replayed(problem, list(SCORING_RULES), n, num_orders, seed) for problem in problems], axis=0)
+    for rule, (accuracy, calls, rounds) in zip(SCORING_RULES, means.tolist(), strict=True):
         share = calls / costs[0].calls if costs and costs[0].calls else 1.0
         costs.append(ScoringCost(rule, accuracy, calls, share, rounds))
     return tuple(costs)
