@@ -15,11 +15,13 @@ _NUMBER_WORDS = {
     for word in words.split()
 }  # fmt: skip
 _COMMON = frozenset(map(float, (0, 0.5, 1, 2, 3, 4, 7, 10, 12, 24, 30, 50, 52, 60, 100, 365, 1000)))  # need no source
-_NUMBERS = re.compile(rf"(?=[\d.])(?:{NUMBER})")
+_NUMBERS = re.compile(NUMBER)
+_DIGITS = re.compile(r"[\d.][\d.,]*")  # found much faster than numbers
 _LETTERS = re.compile(r"[a-z]+")
 _PLAIN = re.compile(rf"([-−]?)\s*[$€£]?\s*({NUMBER})\s*(?:\\?%)?")
 _FRACTION = re.compile(r"([-−]?)\s*(?:\\[dt]?frac\s*\{(\d{1,9})\}\s*\{(\d{1,9})\}|(\d{1,9})\s*/\s*(\d{1,9}))")
 _WORDS = re.compile(r"\\[a-zA-Z]+|([^\W\d_]{2,})")  # without the commands of LaTeX
+_ASCII_WORDS = re.compile(r"[^a-zA-Z\\]*+(?:\\[a-zA-Z]*|([a-zA-Z]{2,})|.|$)")  # the same words, faster
 
 
 def answer_value(answer: str | None) -> float | None:
@@ -38,7 +40,8 @@ def answer_value(answer: str | None) -> float | None:
 
 def numbers_in(text: str) -> set[float]:
     """The numbers that a text mentions, without their signs."""
-    return {value for found in set(_NUMBERS.findall(text)) if (value := number(found)) is not None}
+    digits = " ".join(set(_DIGITS.findall(text)))
+    return {value for found in _NUMBERS.findall(digits) if (value := number(found)) is not None}
 
 
 class Question:
@@ -96,7 +99,7 @@ class ParsedSolution:
 
     @cached_property
     def words(self) -> list[str]:
-        return _WORDS.findall(self.text)
+        return (_ASCII_WORDS if self.text.isascii() else _WORDS).findall(self.text)
 
     @cached_property
     def used(self) -> set[float]:

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from itertools import pairwise
+from typing import NamedTuple
 
 from quorum.reranking.learned.arithmetic.equations import equations, formulas
 
@@ -23,6 +24,7 @@ ROUNDED = 1e-3  # error of an expression with rounded numbers, as a share of its
 NUMBER = r"\d{1,3}(?:,\d{3})+(?![\d,])(?:\.\d+)?|\d+(?:\.\d+)?|\.\d+"
 _TOKEN = re.compile(
     rf"""
+    (?=[^ ])(?:
       (?P<word>(?:x|X|of|times)\b|(?:(?!(?:x|X|of|times)\b)[^\W\d_]+['’]?[ ]*)+)
     | (?P<number>{NUMBER})
     | (?P<equals>\\approx\b|==?|≈|≃)
@@ -35,9 +37,12 @@ _TOKEN = re.compile(
     | (?P<root>\\sqrt\b|√)
     | (?P<pi>\\pi\b|π)
     | (?P<stop>\\\\|\\[\[\]()]|[.;:?!,](?=\s|$)|<<|>>|\\(?![$,;!()\[\]\s])[a-zA-Z]*|[<>|~])
+    )
     """,
     re.VERBOSE,
 )
+_ASCII_TOKEN = re.compile(_TOKEN.pattern.replace(r"[^\W\d_]", "[A-Za-z]"), re.VERBOSE)  # the same, but faster
+_VALUE = re.compile(r"\d|π|\\pi")
 _EQUALS = re.compile(r"=|≈|≃|\\approx")
 _EQUALS_OPERAND = re.compile(rf"(?:{_EQUALS.pattern})(?! ?[A-Za-z]|\s*$)")  # a right side cannot start with a word
 _OPERATORS = {"\\times": "*", "×": "*", "·": "*", "∙": "*", "⋅": "*", "\\cdot": "*", "\\div": "/", "÷": "/"}
@@ -47,8 +52,7 @@ _VARIABLES = frozenset("abcknpqrtvwxyzABCNXYZ")  # single letters that are no un
 _TIMES = frozenset({"x", "X", "of", "times"})
 
 
-@dataclass(frozen=True, slots=True)
-class Calculation:
+class Calculation(NamedTuple):
     """A claim that an expression has a value.
 
     Attributes:
@@ -128,8 +132,7 @@ class _Tokens:
     spans: list[tuple[int, int]]
 
 
-@dataclass(frozen=True, slots=True)
-class _Side:
+class _Side(NamedTuple):
     """An expression beside an equals sign: its value, its numbers, and its tokens `first` to `last`, exclusive."""
 
     value: float
@@ -140,28 +143,34 @@ class _Side:
 
 
 def _tokens(line: str) -> _Tokens:
-    tokens = _Tokens([], [], [])
-    for match in _TOKEN.finditer(line):
-        tokens.kinds.append(match.lastgroup or "")
-        tokens.texts.append(match[0])
-        tokens.spans.append(match.span())
-    return tokens
+    """`kinds` ends with one more sign of equality, at which every expression stops."""
+    matches = list((_ASCII_TOKEN if line.isascii() else _TOKEN).finditer(line))
+    return _Tokens(
+        [m.lastgroup or "" for m in matches] + ["equals"], [m[0] for m in matches], [m.span() for m in matches]
+    )
 
 
 @lru_cache(maxsize=20_000)  # solutions to the same problem share many lines
 def _in_line(line: str) -> tuple[Calculation, ...]:
-    if len(line) > 20 * MAX_TOKENS:
+    if (
+        len(line) > 20 * MAX_TOKENS
+        or not (value := _VALUE.search(line))
+        or not _EQUALS_OPERAND.search(line, value.end())
+    ):
         return ()
     tokens = _tokens(line)
     signs = [i for i, kind in enumerate(tokens.kinds) if kind == "equals"]
-    if not signs or len(tokens.kinds) > MAX_TOKENS:
+    if len(tokens.texts) > MAX_TOKENS:
         return ()
-    ends = [-1, *signs, len(tokens.kinds)]
-    sides = [_sides(tokens, start + 1, end) for start, end in pairwise(ends)]
-    found = []
-    for (_, left), (right, _) in pairwise(sides):
-        if left is not None and right is not None and left.num_operators:
-            found.append(_compared(line, tokens, left, right))
+    found, start, sides = [], 0, None
+    for sign, end in pairwise(signs):
+        may_calculate = sign - start > 1 and tokens.kinds[sign + 1] not in ("word", "stop", "unit")
+        left = (sides or _sides(tokens, start, sign))[1] if may_calculate else None
+        start, sides = sign + 1, None
+        if left is not None and left.num_operators:
+            sides = _sides(tokens, start, end)
+            if sides[0] is not None:
+                found.append(_compared(line, tokens, left, sides[0]))
     return tuple(found)
 
 
@@ -203,7 +212,7 @@ def _sides(tokens: _Tokens, start: int, end: int) -> tuple[_Side | None, _Side |
             last = None if kind in ("stop", "number") else last
             i += 1
             continue
-        reader = _Reader(tokens, i, end)
+        reader = _Reader(tokens, i)
         try:
             value = reader.total()
         except (_NoValueError, OverflowError):
@@ -221,20 +230,19 @@ def _sides(tokens: _Tokens, start: int, end: int) -> tuple[_Side | None, _Side |
 
 def _value(expression: str, replaced: Mapping[float, float]) -> float | None:
     tokens = _tokens(expression)
-    reader = _Reader(tokens, 0, len(tokens.kinds), replaced)
+    reader = _Reader(tokens, 0, replaced)
     try:
         value = reader.total()
     except (_NoValueError, OverflowError):
         return None
-    return value if reader.at == len(tokens.kinds) else None
+    return value if reader.at == len(tokens.texts) else None
 
 
 class _Reader:
     """Evaluates the expression that begins at a token, as far as it goes, and skips units."""
 
-    def __init__(self, tokens: _Tokens, start: int, end: int, replaced: Mapping[float, float] | None = None) -> None:
+    def __init__(self, tokens: _Tokens, start: int, replaced: Mapping[float, float] | None = None) -> None:
         self._kinds, self._texts, self._spans = tokens.kinds, tokens.texts, tokens.spans
-        self._end = end
         self._replaced = replaced
         self._depth = 0
         self.at = start
@@ -243,7 +251,7 @@ class _Reader:
 
     def total(self) -> float:
         value = self._product()
-        while self._kind() == "operator" and self._operator() in "+-" and self._is_operand(1):
+        while self._kinds[self.at] == "operator" and self._operator() in "+-" and self._is_operand(1):
             sign = self._operator()
             self.at += 1
             self.num_operators += 1
@@ -262,11 +270,11 @@ class _Reader:
 
     def _factor_sign(self) -> str | None:
         """Skip `*`, `/`, `x` or `of`; a bracket or root after a number multiplies without a sign."""
-        kind = self._kind()
+        kind = self._kinds[self.at]
         if kind == "operator" and self._operator() in "*/" and self._is_operand(1):
             self.at += 1
             return self._operator(-1)
-        if kind == "word" and self._texts[self.at] in _TIMES and self._kind(1) in _OPERANDS:
+        if kind == "word" and self._texts[self.at] in _TIMES and self._kinds[self.at + 1] in _OPERANDS:
             if self._texts[self.at - 1] == "0" and self._touches():
                 raise _NoValueError  # a hexadecimal number
             self.at += 1
@@ -276,19 +284,19 @@ class _Reader:
         return "*" if follows and (is_bracket or kind in ("root", "pi")) else None
 
     def _power(self) -> float:
-        if self._kind() == "operator":  # a minus sign
+        if self._kinds[self.at] == "operator":  # a minus sign
             self.at += 1
             return -self._power()
         value = self._atom()
-        if self._kind() == "operator" and self._operator() == "^":
+        if self._kinds[self.at] == "operator" and self._operator() == "^":
             self.at += 1
             self.num_operators += 1
-            exponent = self._group() if self._kind() == "open" else self._power()
+            exponent = self._group() if self._kinds[self.at] == "open" else self._power()
             is_whole = exponent.is_integer()
             if abs(exponent) > 64 or abs(value) > 1e6 or (value < 0 and not is_whole) or (value == 0 and exponent < 0):
                 raise _NoValueError
             value = value**exponent
-        if self._kind() == "percent":
+        if self._kinds[self.at] == "percent":
             self.at += 1
             value /= 100
         self._skip_units()
@@ -297,14 +305,14 @@ class _Reader:
         return value
 
     def _atom(self) -> float:
-        kind = self._kind()
+        kind = self._kinds[self.at]
         if kind == "number":
             value = number(self._texts[self.at])
             if value is None:
                 raise _NoValueError
             self.at += 1
             self.operands.append(value)
-            if self._kind() == "fraction" and self._touches():
+            if self._kinds[self.at] == "fraction" and self._touches():
                 return value + self._atom()  # a mixed number
             return self._replaced.get(value, value) if self._replaced else value
         if kind == "open":
@@ -318,7 +326,7 @@ class _Reader:
             return top / bottom
         if kind == "root":
             self.num_operators += 1
-            value = self._group() if self._kind() == "open" else self._atom()
+            value = self._group() if self._kinds[self.at] == "open" else self._atom()
             if value < 0:
                 raise _NoValueError
             return math.sqrt(value)
@@ -328,11 +336,11 @@ class _Reader:
 
     def _group(self) -> float:
         self._depth += 1
-        if self._kind() != "open" or self._depth > MAX_DEPTH:
+        if self._kinds[self.at] != "open" or self._depth > MAX_DEPTH:
             raise _NoValueError
         self.at += 1
         value = self.total()
-        if self._kind() != "close":
+        if self._kinds[self.at] != "close":
             raise _NoValueError
         self.at += 1
         self._depth -= 1
@@ -341,22 +349,22 @@ class _Reader:
     def _skip_units(self) -> None:
         """Skip the words after a number: `GB/minute`, `(apples)`. A variable makes the expression unreadable."""
         while True:
-            kind = self._kind()
+            kind = self._kinds[self.at]
             if kind == "unit":
                 self.at += 1
             elif kind == "word":
-                if self._texts[self.at] in _TIMES and self._kind(1) in _OPERANDS:
+                if self._texts[self.at] in _TIMES and self._kinds[self.at + 1] in _OPERANDS:
                     return
                 self._refuse_variable(0)
                 self.at += 1
-            elif kind == "operator" and self._texts[self.at] in "/-" and self._kind(1) in ("word", "unit"):
+            elif kind == "operator" and self._texts[self.at] in "/-" and self._kinds[self.at + 1] in ("word", "unit"):
                 self._refuse_variable(1)
                 self.at += 2
-            elif kind == "open" and self._texts[self.at] == "(" and self._kind(1) in ("word", "unit"):
+            elif kind == "open" and self._texts[self.at] == "(" and self._kinds[self.at + 1] in ("word", "unit"):
                 length = 1
-                while self._kind(length) in ("word", "unit"):
+                while self._kinds[self.at + length] in ("word", "unit"):
                     length += 1
-                if self._kind(length) != "close":
+                if self._kinds[self.at + length] != "close":
                     return
                 self.at += length + 1
             else:
@@ -372,13 +380,10 @@ class _Reader:
         """Whether no space stands before the next token."""
         return self._spans[self.at - 1][1] == self._spans[self.at][0]
 
-    def _kind(self, offset: int = 0) -> str | None:
-        return self._kinds[self.at + offset] if self.at + offset < self._end else None
-
     def _operator(self, offset: int = 0) -> str:
         return _OPERATORS[self._texts[self.at + offset]]
 
     def _is_operand(self, offset: int) -> bool:
-        kind = self._kind(offset)
+        kind = self._kinds[self.at + offset]
         is_minus = kind == "operator" and self._operator(offset) == "-"
-        return kind in _OPERANDS or (is_minus and self._kind(offset + 1) in _OPERANDS)
+        return kind in _OPERANDS or (is_minus and self._kinds[self.at + offset + 1] in _OPERANDS)

@@ -4,13 +4,13 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import accumulate
 from typing import Any
 
-from quorum.arithmetic.claims import claims
 from quorum.reranking.clusters import Cluster
 from quorum.reranking.display.names import stem
 from quorum.reranking.graded import is_correct, strategy_names, winners
 from quorum.reranking.grading.grade import GradedProblem, has_scores
 from quorum.reranking.learned.cross_validation import HeldOutChoice
 from quorum.reranking.report.page.formulas import Formulas, Marked, marked_segments
+from quorum.reranking.report.page.marks import marks_of
 from quorum.reranking.strategies import STRATEGIES
 from quorum.types import Candidate
 
@@ -151,8 +151,8 @@ def _text(problem: GradedProblem, candidate: Candidate, formulas: Formulas, star
     generation, excerpt = candidate.generation, (problem.excerpts or {}).get(candidate.sample)
     if start is None or not generation:
         return [generation] if generation else None
-    text, question = generation[start:], problem.problem.text
-    marks = excerpt.marks(question) if excerpt and excerpt.text == text else claims(text, question)
+    text = generation[start:]
+    marks = marks_of(text, problem.problem.text, excerpt)
     return [*filter(None, [generation[:start]]), *marked_segments(text, formulas, marks=marks)]
 
 

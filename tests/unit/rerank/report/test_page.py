@@ -14,6 +14,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from quorum.answers.policy import Policy
+from quorum.arithmetic.claims import claims
 from quorum.reranking.grading.grade import Graded, grade_rows
 from quorum.reranking.report.page.document import to_script_json
 from quorum.reranking.report.page.formulas import (
@@ -25,6 +26,7 @@ from quorum.reranking.report.page.formulas import (
     _converted,
     to_mathml,
 )
+from quorum.reranking.report.page.marks import marks_of
 from quorum.reranking.report.page.problems import page_data
 from quorum.reranking.report.page.render import render_page
 from quorum.reranking.report.report import build_report, estimate_all
@@ -343,3 +345,11 @@ def test_every_section_can_be_reached() -> None:
 )
 def test_a_shared_layout_gives_the_same_tree_as_a_conversion(latex: str) -> None:
     assert to_mathml(latex) == _converted(latex, False) is not None
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["So\n3 * 4 = 12\n1 + 1 = 2", "3 * 4 = 13", "Total = 3 * 4\nTotal = 13", "5.2 / 4.25 = 1.23", "2 - 1 = 60 s"],
+)
+def test_reusing_the_rerankers_reading_keeps_the_marks(text: str) -> None:
+    assert marks_of(text, "", None) == claims(text)
