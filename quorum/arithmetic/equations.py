@@ -39,9 +39,11 @@ class Side(NamedTuple):
 
     @property
     def words(self) -> list[str]:
-        """The word after each number, in the singular; empty for a number without one."""
+        """The word or percent sign after each number, in the singular; empty for a number without one."""
         following = (b for a, b in pairwise((*self.tokens, _END)) if a.numeral)
-        return [token.text.removesuffix("s") if token.kind == "word" else "" for token in following] or [""]
+        return [token.text.removesuffix("s") if token.kind in ("word", "percent") else "" for token in following] or [
+            ""
+        ]
 
 
 class Equation(NamedTuple):

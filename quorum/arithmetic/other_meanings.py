@@ -80,30 +80,44 @@ def _is_converted(step: Step) -> bool:
 
 
 def _skips_step(suspect: Suspect, step: Step) -> bool:
-    """Whether one more number of the question leads from the value to the result."""
-    unused = given_values(suspect.problem) - {numeral.value for numeral in operands(step.expression)} - {0, 1}
-    old, new = step.value, step.result.value
-    spend(len(unused) // 4)
-    return any(abs(old - new) == x > 1 or old * x == new or new * x == old for x in unused)
+    """Whether a number of the question leads from the value to the result. A close result may do so by chance."""
+    given, old, new = given_values(suspect.problem) - {0, 1}, step.value, step.result.value
+    spend(len(given) // 2)
+    if is_close(step):
+        given -= {numeral.value for numeral in operands(step.expression)}
+    allowed = step.result.unit / 2 if len(digits(new)) > 3 and not is_close(step) else 0
+    others = (other for x in given for other in (old * x, old / x, *((old + x, old - x) if x > 1 else ())))
+    return any(abs(other - new) <= allowed for other in others)
 
 
 def _is_round_figure(suspect: Suspect, step: Step) -> bool:
-    """Rounded to two digits, or to more if words say so."""
+    """Rounded to quarters, to two digits, or to more if words say so."""
+    written, quarter = step.result.value, 25 * step.result.unit
+    is_in_quarters = step.result.decimals <= 2 and not written % quarter
+    if is_in_quarters and step.value % step.result.unit and abs(step.value - written) < quarter:
+        return True
     if not is_close(step) or 2 * abs(step.value - step.result.value) > step.result.last_place:
         return False
     return len(digits(step.result.value)) <= 2 or bool(_COARSE.search(suspect.problem + suspect.after))
 
 
+def _adds_unlike_terms(suspect: Suspect) -> bool:
+    """Their words or signs differ, or the result has decimals that no term has."""
+    left = suspect.equation.left
+    if any(one.name not in ("plus", "minus", "percent") for one in operations(left.expression)):
+        return False
+    has_new_decimals = any(
+        step.result.last_place < min(n.unit for n in operands(step.expression)) for step in suspect.steps
+    )
+    return len(set(left.words)) > 1 or len(set(suspect.written) & set("$€£¥₹")) > 1 or has_new_decimals
+
+
 def _has_telling_words(suspect: Suspect) -> bool:
-    """Words may be units of different size. They are harmless if all terms have the same, or beside a plain slip."""
+    """Words may be units of different size. They are harmless if all numbers have the same, or beside a plain slip."""
     terms, unit = suspect.equation.left.words, suspect.equation.right.words[-1]
-    if len(set(terms)) > 1 and all(
-        one.name in ("plus", "minus") for one in operations(suspect.equation.left.expression)
-    ):
-        return True
     if set(terms) == {unit}:
         return False
-    if not any(terms):
+    if not any(term.strip("\\%") for term in terms):
         return not all(map(is_slip, suspect.steps))
     return not all(is_close(step) or has_wrong_digit(step) or loses_place(step) for step in suspect.steps)
 
@@ -143,10 +157,11 @@ MEANINGS = {
     "not read whole": Meaning("x + 17 * 23 = 381", lambda s: not s.equation.is_whole),
     "value first": Meaning("25 = 5 * 4", lambda s: is_single(s.equation.left.expression)),
     "unfinished": Meaning("2 * 3 + 4 = 2 * 3", _is_loose),
-    "unknown words": Meaning("3 packs + 5 cans = 29 cans", _has_telling_words),
+    "unlike terms": Meaning("100 cans + 1 pack = 104 cans", _adds_unlike_terms),
+    "unknown words": Meaning("3 packs * 5 = 90 cans", _has_telling_words),
     "other unit": Meaning("15 / 4700 = 3.19", _of_step(_is_converted)),
     "other brackets": Meaning("17 + 26 * 3 = 129", _of_step(lambda s: _gives(s, with_other_brackets(s.expression)))),
-    "other sign": Meaning("80 + 4% = 83.2", _of_step(lambda s: _gives(s, with_one_change(s.expression)))),
+    "other sign": Meaning("800 + 13 = 787", _of_step(lambda s: _gives(s, with_one_change(s.expression)))),
     "unwritten step": Meaning("The fee is $15.|17 * 23 = 406", lambda s: any(_skips_step(s, x) for x in s.steps)),
     "round figure": Meaning("347 * 286 = 99,000", lambda s: any(_is_round_figure(s, x) for x in s.steps)),
     "rounded on purpose": Meaning("17 * 23 = 395, rounded up", lambda s: _ROUNDED.match(s.before + s.after)),

@@ -11,8 +11,10 @@ import numpy as np
 
 from lab.studies.priors import learn_priors
 from lab.studies.sample_sets import WORD_PROBLEMS, graded_set, title, without
+from quorum.arithmetic import other_meanings
 from quorum.arithmetic.claims import read_claims
 from quorum.arithmetic.expressions import is_single, operands
+from quorum.arithmetic.other_meanings import MEANINGS
 from quorum.reranking.display.numbers import points
 from quorum.reranking.display.tables import Table
 from quorum.reranking.learned import priors, samples
@@ -46,6 +48,14 @@ class WithGate(WithClaims):
         return answer_value(recalculated(Candidate(0, self.answer, generation=self.text), self.question.text).answer)
 
 
+READERS = {
+    "frozen": (ParsedSolution, MEANINGS),
+    "current": (WithClaims, MEANINGS),
+    "current, with the gate": (WithGate, MEANINGS),
+    "current, without other meanings": (WithClaims, {"not read whole": MEANINGS["not read whole"]}),
+}
+
+
 def gains(sets: list[Dataset]) -> list[float]:
     learned = learn_priors({priors.WORD_PROBLEMS: sets})
     with patch.dict(priors.shipped(), {part: priors.shipped()[part] | learned[part] for part in learned}):
@@ -54,9 +64,9 @@ def gains(sets: list[Dataset]) -> list[float]:
 
 if __name__ == "__main__":
     graded, rows = [without(graded_set(name), "model") for name in WORD_PROBLEMS], []
-    for name, reader in {"frozen": ParsedSolution, "current": WithClaims, "current, with the gate": WithGate}.items():
+    for name, (reader, meanings) in READERS.items():
         start = time.process_time()
-        with patch.object(samples, "ParsedSolution", reader):
+        with patch.object(samples, "ParsedSolution", reader), patch.object(other_meanings, "MEANINGS", meanings):
             found = gains(list(map(Dataset, graded)))
         cells = dict(zip(map(title, WORD_PROBLEMS), map(points, found), strict=True))
         seconds = f"{time.process_time() - start:.0f}"

@@ -7,6 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import quorum
+from lab.studies.recalculation.record import recorded
 from quorum.cli import main
 from quorum.evaluator.local import MIN_SCORE, LocalEvaluator
 from quorum.loading.solving import resolved_options
@@ -101,6 +102,10 @@ def test_nothing_changes_in_doubt(text):
 )
 def test_nothing_changes_without_evidence_of_a_slip(problem, text):
     assert voter(text, problem).generation == text
+
+
+def test_provoking_solutions_stay():
+    assert [voter(row.generation, row.problem).corrections for row in recorded("provoking")] == [()] * 60
 
 
 PIECES = [
