@@ -4,6 +4,7 @@ Only the module of the requested command is imported, so that `--help` is fast.
 """
 
 import argparse
+import atexit
 import contextlib
 import difflib
 import gc
@@ -121,6 +122,7 @@ def _fewer_collections(arguments: Sequence[str]) -> Iterator[None]:
     thresholds = gc.get_threshold()
     if arguments and arguments[0] in ("report", "compare", "demo"):
         gc.set_threshold(100_000)
+        atexit.register(gc.freeze)  # also at the end
     try:
         yield
     finally:

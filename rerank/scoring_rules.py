@@ -89,11 +89,15 @@ class ClusterChecks:
         if strategy.weight is not plain_score:  # which may fall where the score rises
             is_open = (len(results) < self._num_checks for results in self.results)
             scores = [missing if still else strategy.vote(s) for s, still in zip(scores, is_open, strict=True)]
+        if len(scores) == self.num_votes:
+            return sum(filter(None, scores), 0.0)
         return sum(len(same) * (score or 0.0) for same, score in zip(self.solutions, scores, strict=True))
 
     def variance(self, num_more: int = 0) -> float:
         """Of the summed score, also after more calls. The missing results are beta-binomial at worst."""
-        left, seen = max(0, self.num_left - num_more), self._num_clear + num_more + 2
+        if self.num_left <= num_more:
+            return 0.0
+        left, seen = self.num_left - num_more, self._num_clear + num_more + 2
         return self.call_weight**2 * left * self.mean * (1 - self.mean) * (seen + left) / (seen + 1)
 
 
@@ -160,8 +164,11 @@ class Lazy:
         if rival is None or leads[rival] >= MIN_LEAD:
             return {}
         calls, num_all = {leader: 0, rival: 0}, sum(cluster.num_made + cluster.num_left for cluster in clusters)
+        gains = {cluster: cluster.variance() - cluster.variance(1) for cluster in calls}
         for _ in range(max(MIN_BATCH, num_all // MAX_LAZY_ROUNDS)):
-            calls[max(calls, key=lambda c: c.variance(calls[c]) - c.variance(calls[c] + 1))] += 1
+            best = max(gains, key=gains.__getitem__)
+            calls[best] += 1
+            gains[best] = best.variance(calls[best]) - best.variance(calls[best] + 1)
         return calls
 
 

@@ -123,13 +123,13 @@ def to_mathml(latex: str, *, is_block: bool = False) -> MathTree | None:
     """
     if len(latex) > MAX_LATEX or REFUSED_COMMAND.search(latex):
         return None
-    parts = LITERAL.split(latex)
+    parts = LITERAL.split(latex if "\\ " in latex else latex.strip(" \n"))
     if (layout := _layout(tuple(parts[::2]), is_block)) is None:
         return _converted(latex, is_block)
     return _filled(layout, dict(zip(PLACEHOLDERS, parts[1::2], strict=False)))
 
 
-@lru_cache(maxsize=2048)
+@lru_cache(maxsize=4096)
 def _layout(around_literals: tuple[str, ...], is_block: bool) -> MathTree | None:
     r"""The tree with placeholders, which most formulas share with others. None if one is split, as in `\frac12`."""
     placeholders = PLACEHOLDERS[: len(around_literals) - 1]
