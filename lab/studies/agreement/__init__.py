@@ -1,0 +1,1 @@
+"""How often the grader agrees with the verdicts that others published with their solutions. See README.md."""
