@@ -10,14 +10,13 @@ from dataclasses import dataclass, replace
 from quorum.answers.comparing.asked import as_asked
 from quorum.answers.comparing.choices import has_choices
 from quorum.answers.finding.boxes import is_empty_box
-from quorum.answers.finding.conclusion import repeated_output
-from quorum.answers.finding.endings import Ending, end_of_solution, ending, is_broken
-from quorum.answers.finding.forms import Form, all_parts, asked_form, form_of, in_form
+from quorum.answers.finding.endings import CLOSING_TAG, Ending, end_of_solution, ending, is_broken
+from quorum.answers.finding.forms import Form, all_parts, asked_form, form_of, in_form, offered_words, rounded_form
 from quorum.answers.finding.marks import MAX_SOLUTION, find_answer, guess, last_firm
 from quorum.answers.finding.phrases import chosen_letter
+from quorum.answers.finding.question import before_next_question
 from quorum.answers.finding.thinking import (
     after_instruction,
-    last_printed,
     solution_span,
     without_calls,
     without_prompt,
@@ -92,7 +91,6 @@ def read_sample(
         last_number: whether a finished text that marks no answer gets the value in its conclusion.
         as_written: keep the answer as the text has it, for a caller that applies `as_asked` later.
     """
-    printed = last_printed(text)
     text, ends_with_output = without_calls(without_prompt(text))
     if problem and (reply := after_instruction(text, problem.strip())) is not None:
         text = reply
@@ -100,7 +98,6 @@ def read_sample(
     sample = _Sample(
         solution=without_role(text[max(start, end - MAX_SOLUTION) : end]),
         closed=text[max(0, start - _LAST_WORDS) : start] or (reasoning or "")[-_LAST_WORDS:],
-        printed=printed,
         problem=problem,
         expected=expected,
         policy=policy,
@@ -157,11 +154,10 @@ def read_samples(
 
 @dataclass(frozen=True, slots=True)
 class _Sample:
-    """A sample's solution, the end of the reasoning that was `closed` before it, and what its code `printed` last."""
+    """A sample's solution, and the end of the reasoning that was `closed` before it."""
 
     solution: str
     closed: str
-    printed: str
     problem: str | None
     expected: str | None
     policy: Policy
@@ -171,9 +167,12 @@ class _Sample:
         """The reading of the solution; `is_cut_off` is None if only the text can tell."""
         if is_cut_off or (is_cut_off is None and len(self.solution) > _LONG and self._breaks_off_without_answer()):
             return self._in_doubt(self._cut_off(), "broken")
-        statement, solution, is_closed = find_answer(self.solution)
+        problem = self.problem or ""
+        own = before_next_question(self.solution, problem)
+        statement, solution, is_closed = find_answer(own)
+        is_closed = is_closed or own != self.solution
         is_marked = statement is not None and statement.certain
-        has_ended = is_cut_off is False or is_closed
+        has_ended = is_cut_off is False or is_closed or CLOSING_TAG.search(own[-40:]) is not None
         end = None if has_ended else ending(solution)
         if end == "broken":
             return self._in_doubt(self._cut_off(), end)
@@ -183,15 +182,14 @@ class _Sample:
             and (cut := self._cut_off()).answer
         ):
             return cut
-        answer = statement.answer if statement else guess(solution, last_number=last_number)
+        answer = statement.answer if statement else guess(solution, last_number=last_number, problem=problem)
         if last_number and not is_marked:
-            if self.printed and self.problem:
-                answer = repeated_output(solution[-_LONG:], self.printed, self.problem[-_LONG:]) or answer
-            answer = in_form(self._form.kind, solution) or answer
+            answer = in_form(self._form.kind, solution) or offered_words(solution, problem) or answer
         elif statement and is_marked and solution.find("box", 0, statement.start) >= 0:
             answer = all_parts(self._form.num_parts, solution, statement.start) or answer
         if answer is None and self.problem is not None and has_choices(self.problem):
             answer = chosen_letter(solution.strip().rpartition("\n")[2])
+        answer = answer and rounded_form(answer, solution, problem)
         runs_on = is_cut_off is None and is_closed and is_marked and is_broken(solution)
         reading = Reading(self._asked(answer), is_marked, is_cut_off=runs_on, has_reasoning=bool(self.closed))
         return reading if end is None else self._in_doubt(reading, end)

@@ -10,7 +10,7 @@ from itertools import permutations
 from quorum.answers.comparing.choices import as_choice, choice_texts
 from quorum.answers.comparing.copies import COPY, FORMULA, leaves_work_undone
 from quorum.answers.comparing.differences import says_something_else
-from quorum.answers.comparing.keys import canonical
+from quorum.answers.comparing.keys import canonical, key_of
 from quorum.answers.comparing.numeric import INTEGER_LETTERS
 from quorum.answers.guard import guarded
 from quorum.answers.parsing.cleaning import clean
@@ -48,6 +48,8 @@ def _finished(expected: str, problem: str) -> str:
 
 def _in_asked_form(answer: str, problem: str, expected: str | None) -> str:
     answer = as_in(answer, problem)
+    if expected and max(len(answer), len(expected)) <= _MAX_REWRITTEN:
+        answer = _as_code_list(_as_rounded(answer, problem, expected), problem, expected)
     if (
         expected
         and max(len(answer), len(expected)) <= _MAX_REWRITTEN
@@ -89,25 +91,62 @@ _WORD = re.compile(
 _ASKS_LETTERS = re.compile(r"\bconcatenat|\banagram|\b(?:en|de)(?:cod|crypt)|\bletters of\b", re.IGNORECASE)
 
 
-_SCALED = re.compile(r"(?:\\?\$)?([\d.]+)(?:\s|\\[, ]|\\text\{)+(thousand|million|billion)\b[A-Za-z }]*")
-_SMALL = re.compile(r"\d{1,3}(?:\.\d+)?")
+ASKS_ROUNDED = re.compile(r"\b(?:approximat|estimate|round(?:ed)?\b|nearest|decimal|significant (?:fig|dig))", re.I)
+_APPROXIMATELY = re.compile(r"(?:≈|\\approx)(?=[^=,]*\Z)")
+
+
+def _as_rounded(answer: str, problem: str, expected: str) -> str:
+    """Both sides of an expected `sin(2.5) ≈ 0.598` are right, but only the second if the problem asks to round."""
+    if not _APPROXIMATELY.search(expected) or len(items(clean(expected))) > 1:
+        return answer
+    own, wanted = (_APPROXIMATELY.split(clean(text))[-1].strip() for text in (answer, expected))
+    return own if ASKS_ROUNDED.search(problem) else expected if key_of(own) == key_of(wanted) else answer
+
+
+_CODE_LIST = re.compile(r"\[([^][()]+,[^][()]+)\]")
+_ASKS_INTERVAL = re.compile(
+    r"interval|range|domain|inequal|creasing|\b(?:all|set)\b|[<>≤≥]|\\[lg]eq?\b|[范区域集]", re.I
+)
+_ASKS_ANY_ORDER = re.compile(
+    r"\A(?!.*(?:order|sort|respectiv)).*\b(?:factors|divisors|roots|zeros|primes?|possible)\b", re.I
+)
+
+
+def _as_code_list(answer: str, problem: str, expected: str) -> str:
+    """An expected `[4, -1]` is a point or a list. So is `[1, 4]`, unless the problem may ask for an interval."""
+    if (wanted := _CODE_LIST.fullmatch(expected)) is None or "[" in answer or "]" in answer:
+        return answer
+    is_tuple, inner = key_of(answer).startswith("("), wanted[1].replace(",", ", ")
+    is_open = is_tuple and "=" not in answer and ("values" in problem or not _ASKS_POINT.search(problem))
+    if not _is_no_interval(inner) and (not problem or is_open or _ASKS_INTERVAL.search(problem)):
+        return answer
+    is_unordered = " or " in answer or _ASKS_ANY_ORDER.match(problem)
+    if key_of(answer) == key_of(f"({inner})") or (is_unordered and key_of(answer) == key_of(inner)):
+        return expected
+    parts = items(re.sub(r"\A(?:\\left)?\(|(?:\\right)?\)\Z", "", answer) if is_tuple else answer)
+    return f"[{', '.join(filter(str.strip, parts))}]" if len(parts) > 1 else answer
+
+
+def _is_no_interval(ends: str) -> bool:
+    numbers = re.fullmatch(r"\s*(-?\d+\.?\d*)\s*,\s*(-?\d+\.?\d*)\s*", ends)
+    return float(numbers[1]) >= float(numbers[2]) if numbers else ends.count(",") > 1
+
+
+_SCALED = re.compile(r"(?:\\?\$)?(-?[\d.]+)(?:\s|\\[, ]|\\text\{)+(thousand|million|billion)\b[A-Za-z }]*")
+_SMALL = re.compile(r"-?\d{1,3}(?:\.\d+)?")
 
 
 def _differs_by_scale(answer: str, problem: str, expected: str) -> bool:
     """In a problem that counts in 万, 70000 is right for an expected 7, and 7 for an expected `7万`."""
     scales = scales_in(problem)
     small, large = (answer, expected) if scales and scales_in(expected) else (expected, answer)
-    return any(_key(f"({_key(small)}) * {scale}") == _key(large) for scale in scales)
-
-
-def _key(text: str) -> str:
-    return canonical(text, Policy()).key
+    return any(key_of(f"({key_of(small)}) * {scale}") == key_of(large) for scale in scales)
 
 
 def _in_scale_of(answer: str, problem: str, expected: str) -> str:
     """`4 million` is 4 if the problem counts in millions and the expected answer is below a thousand."""
     found = _SCALED.fullmatch(answer) if _SMALL.fullmatch(expected) else None
-    return found[1] if found and re.search(rf"\d {found[2]}|\bin {found[2]}s", problem) else answer
+    return found[1] if found and re.search(rf"\d {found[2]}|\bin \W?{found[2]}", problem) else answer
 
 
 _NUMBER_OR_SIGN = re.compile(r"[-+]?[\d.]+|[-+]")
@@ -134,7 +173,9 @@ def _with_name_decided(answer: str, expected: str) -> str:
 
 
 _POINT = re.compile(r"[\s$]*[A-Z](?:'|_\d)?\s*((?:\\left)?\([^=]+[,;][^=]+\))[\s$.]*")
-_ASKS_POINT = re.compile(r"\b(?:coordinates|point|vertex|cent(?:er|re))\b|坐标", re.IGNORECASE)
+_ASKS_POINT = re.compile(
+    r"\b(?:coordinates|reflect|rotate|point|pair|vector|focus|intercept|vertex|cent(?:er|re))\b|坐标", re.IGNORECASE
+)
 
 
 def _as_point(answer: str, problem: str) -> str:
@@ -169,6 +210,8 @@ def _asked_expressions(problem: str) -> frozenset[str]:
 def _without_asked_expression(answer: str, problem: str) -> str:
     left, *right = sides(clean(answer))
     is_asked = right and len(left.strip()) > 1 and "," not in left and _tokens(left) in _asked_expressions(problem)
+    if is_asked and len(right) > 1 and len(items(answer)) == 1 and key_of("=".join(right)) != key_of(right[-1]):
+        return right[-1].strip() if canonical("=".join(right), Policy()).decided else answer  # AD = x + y = 7
     return "=".join(right).strip() if is_asked and not (len(right) > 1 and len(items(answer)) > 1) else answer
 
 
@@ -311,7 +354,7 @@ def _renamed(answer: str, problem: str, expected: str) -> str:
         return answer
     names = ["C"] if len(free) == 1 else ["C_1", "C_2", "C_3"][: len(free)]
     forms = [_with_letters(answer, dict(zip(free, order, strict=True))) for order in permutations(names)]
-    return min(forms, key=_key)
+    return min(forms, key=key_of)
 
 
 def _by_domain(problem: str) -> dict[str, str]:

@@ -4,20 +4,22 @@ import re
 from collections.abc import Iterator
 from functools import lru_cache
 
-from quorum.answers.comparing.keys import canonical, node_key, syntax_tree
+from quorum.answers.comparing.asked_forms import asked_forms, is_scientific
+from quorum.answers.comparing.keys import key_of, node_key, syntax_tree
+from quorum.answers.comparing.tolerance import is_within
 from quorum.answers.guard import guarded
 from quorum.answers.parsing import nodes
 from quorum.answers.parsing.cleaning import clean
 from quorum.answers.parsing.nodes import Node
 from quorum.answers.parsing.notations import with_number
-from quorum.answers.parsing.shapes import Shape, shape_of
+from quorum.answers.parsing.shapes import shape_of
 from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
 
 COPY = "a copy from the question"  # what such an answer is graded as
 FORMULA = re.compile(r"\$\$?([^$]+)\$|\\\((.{1,500}?)\\\)|\\\[(.{1,500}?)\\\]", re.DOTALL)
 
 _MAX_FORMULAS, _MAX_PROBLEM = 40, 4_000  # of a problem's formulas and characters, the last ones count
-_INTEGER = re.compile(r"-?\d+")
+_DECIMAL = re.compile(r"-?\$?[\d.,]+")
 _PROSE = re.compile(  # what separates formulas that have no delimiters
     r"(?<![\\A-Za-z])(?!(?:sqrt|sin|cos|tan|log|ln|pi|gcd|lcm)(?![a-z]))[A-Za-z]{2,}(?![\w^])(?<![xyz]{2})(?:['’]s)?"
     r"|[.,;:](?!\S)|[?\n$]|=\s*(?=[?？_]|\Z)|\S*[à-öø-ž]\S*|[\u0400-\u0fff\u3000-\ud7ff？，：]+"
@@ -31,34 +33,38 @@ _OPERATOR = re.compile(rf"(?<!\\)\b(?:{'|'.join(_OPERATORS)})\b")
 _NOTATION = re.compile(r"(?<=[\dA-F)])_\{?(?!10\b)(\d+)|\\(overline)\{?\d")  # a base, or a repeating decimal
 _NUMERAL = re.compile(r"\.\d*\\overline\{?\d+|(?<![\w.])(?<!_\{)(?=[A-F]*\d|[A-F]+_)[\dA-F]++(?!\.\d*\\overline)")
 _ASKS_WHICH = re.compile(r"\bwhich (?:\w+ )?(?:is|of)\b[^.?]{0,200}\b(?:larg|small|great|bigg|le[as]s)", re.IGNORECASE)
-_ASKS_FACTORS = re.compile(
-    r"\bfa(?:[ck]t|tt?)or(?:i[sz]|e[d ]|\b(?! of))|因[式数]分解|分解因式|множители", re.IGNORECASE
+_CONVERTS = re.compile(
+    r"\b(?:(?:re)?write|express|convert|change|turn)\b(?! down| (?:\w+ ){1,2}answer)|[\d$}%)] (?:as an?|in|to) "
+    r"(?:\w+ )?(?:decimal|fraction|percent|mixed)|\b(?:decimal|fraction) (?:form|equiv)|化[成为]",
+    re.IGNORECASE,
 )
+_E_NOTATION = re.compile(r"(?<=\d)[eE]\+?(-?\d+)\Z")
 
 
 @lru_cache(maxsize=4_096)
 @guarded(lambda _: False, "it is compared only by its value")
 def leaves_work_undone(answer: str, problem: str, finished: str) -> bool:
-    """Whether an answer equals a finished one, but is no further than a formula of the problem with the same value.
+    """Whether an answer equals a finished one, but lacks the asked form or repeats a formula of the problem.
 
     `2^{10}` for a count of 1024 is finished, since the problem has no such formula. So is a formula that the problem
     lists as a choice.
     """
-    if (
-        not problem
-        or answer == finished
-        or (_INTEGER.fullmatch(answer) and "_" not in finished and "\\" not in finished)
-    ):
+    if not problem or answer == finished:
         return False
-    key = canonical(answer, Policy()).key
-    if key != canonical(finished, Policy()).key:
+    key, problem = key_of(answer), problem[-_MAX_PROBLEM:]
+    is_equal = key == key_of(finished)
+    if not is_equal and (_DECIMAL.fullmatch(answer) or not _DECIMAL.fullmatch(finished)):
         return False
-    problem = problem[-_MAX_PROBLEM:]
-    if _keeps_notation(answer, problem, finished):
+    if is_equal and _keeps_notation(answer, problem, finished):
         return True
-    own, wanted = _result(syntax_tree(answer), key), _result(syntax_tree(finished), key)
+    own, wanted = (_result(syntax_tree(_E_NOTATION.sub(r"*10^{\1}", text)), key) for text in (answer, finished))
     if own is None or wanted is None or shape_of(own) == shape_of(wanted):
         return False
+    if not is_equal:  # a tolerance must not accept the question's own formula for its rounded value
+        is_near = is_within(key, key_of(finished), "10%")
+        return is_near and any(shape_of(own).contains(shape_of(given)) for given in _formulas(problem).get(key, ()))
+    if not all(form.fit(shape_of(own)) >= form.fit(shape_of(wanted)) for form in asked_forms(problem)):
+        return True
     return any(_is_no_further(own, given, wanted, problem) for given in _formulas(problem).get(key, ()))
 
 
@@ -70,16 +76,18 @@ def _is_no_further(own: Node, given: Node, wanted: Node, problem: str) -> bool:
     answer, formula, reference = shape_of(own), shape_of(given), shape_of(wanted)
     if reference.contains(formula) or (answer == formula and _lists_choices(problem)):
         return False
-    if _is_number(given):  # a given 1/2 may happen to be the answer, unless it is all that is given
-        return answer.contains(formula) and len(re.findall(r"(?<=frac)\d|\d+(?:\.\d+)?", problem)) <= formula.size
+    if _is_number(given):  # a given 1/2 may happen to be the answer
+        return answer.contains(formula) and not answer.is_integer and _CONVERTS.search(problem) is not None
     if answer.contains(formula):
         return True
-    if _ASKS_FACTORS.search(problem) and _num_factors(answer) < _num_factors(reference):
-        return True
-    if "expand" in problem.lower() and _num_sums(answer) > _num_sums(reference):
-        return True
-    can_be_simpler = _is_number(wanted) or reference.size < formula.size
-    return can_be_simpler and not _is_number(own) and answer.size >= formula.size
+    # A calculation asks for a number. A single power or quotient will do, unless the question was one already.
+    is_number = _is_number(own) or is_scientific(answer) or _only_operator(own) in {"/", "^"} - {_only_operator(given)}
+    return _is_number(wanted) and not is_number
+
+
+def _only_operator(node: Node) -> str | None:
+    operators = [part.operator for part in nodes.walk(node) if isinstance(part, nodes.Binary)]
+    return operators[0] if len(operators) == 1 else None
 
 
 def _lists_choices(problem: str) -> bool:
@@ -88,7 +96,7 @@ def _lists_choices(problem: str) -> bool:
 
 def _keeps_notation(answer: str, problem: str, finished: str) -> bool:
     """Whether an answer repeats a numeral of the problem that the finished answer has converted."""
-    answer, finished = with_number(clean(answer)), with_number(clean(finished))
+    answer, finished = (with_number(clean(text).rpartition("=")[2].strip()) for text in (answer, finished))
     if set(_NOTATION.findall(answer)) == set(_NOTATION.findall(finished)):
         return False
     if "overline" in finished:  # the numbers of an equal fraction may stand in the problem by chance
@@ -130,18 +138,6 @@ def _is_number(node: Node) -> bool:
         case nodes.Binary("+", nodes.Number(value=whole), nodes.Binary("/", nodes.Number(p), nodes.Number(q)) as part):
             return bool(whole.q == 1 and p < q) and _is_number(part)
     return isinstance(nodes.ungroup(node), nodes.Number)
-
-
-def _num_sums(shape: Shape) -> int:
-    return sum(part.head == "+" for part in shape.walk())
-
-
-def _num_factors(shape: Shape) -> int:
-    """`(x + 1)^2` has two, and so has `12(x + 1)`."""
-    if shape.head in ("*", "negative"):
-        return sum(map(_num_factors, shape.parts))
-    is_power = shape.head == "^" and shape.parts[1].head.isdigit()
-    return int(shape.parts[1].head) * _num_factors(shape.parts[0]) if is_power else 1
 
 
 @lru_cache(maxsize=256)

@@ -2,11 +2,10 @@
 
 import re
 
-from quorum.answers.comparing.keys import canonical
+from quorum.answers.comparing.keys import key_of
 from quorum.answers.parsing.cleaning import clean
 from quorum.answers.parsing.names import is_name, sides
 from quorum.answers.parsing.qualifiers import domain_of, limit_of, limits_in
-from quorum.answers.policy import Policy
 
 _ASKS_EQUATION = re.compile(
     r"\b(?:write|set up|give|state|which|what is|translate\b[^.?]{0,40}\b(?:in)?to) (?:an? |the )?(?:\w+ )?equation\b"
@@ -47,7 +46,7 @@ def _has_other_limit(answer: str, problem: str, expected: str) -> bool:
     if (wanted := limit_of(expected)) is None:
         return False
     if (own := limit_of(answer)) is not None:
-        return own.relation != wanted.relation or _key(own.bound) != _key(wanted.bound)
+        return own.relation != wanted.relation or key_of(own.bound) != key_of(wanted.bound)
     is_pole = wanted.relation == "!=" and ("/" in expected or "frac" in expected)
     return not (is_pole or wanted.is_counting or wanted in limits_in(problem))
 
@@ -56,17 +55,13 @@ def _has_other_power(answer: str, expected: str) -> bool:
     """Whether both end in the same unit with different powers, as an area and a volume do."""
     answer, expected = (_IN_WORDS.sub(_as_power, text) for text in (answer, expected))
     own, wanted = _POWER.search(answer), _POWER.search(expected)
-    if not own or not wanted or own[1] != wanted[1] or _key(own[2][1:]) == _key(wanted[2][1:]):
+    if not own or not wanted or own[1] != wanted[1] or key_of(own[2][1:]) == key_of(wanted[2][1:]):
         return False
-    return _key(expected) == _key(expected[: wanted.start(2)] + expected[wanted.end(2) :])  # unlike a variable's
+    return key_of(expected) == key_of(expected[: wanted.start(2)] + expected[wanted.end(2) :])  # unlike a variable's
 
 
 def _as_power(words: re.Match[str]) -> str:
     return f"{words[2]}^{2 if words[1] == 'square' else 3}"
-
-
-def _key(text: str) -> str:
-    return canonical(text, Policy()).key
 
 
 def _is_solved(cleaned: str) -> bool:

@@ -387,6 +387,10 @@ def canonical(text: str, policy: Policy) -> Canonical:
     return _canonical(text, policy) if len(text) <= MAX_PARSED else _canonical_of_long(text, policy)
 
 
+def key_of(text: str) -> str:
+    return canonical(text, Policy()).key
+
+
 _unknown_on_error = guarded(lambda text: Canonical(f"text:{text}", False), "its grade is unknown")
 
 

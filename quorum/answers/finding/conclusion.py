@@ -4,6 +4,8 @@ import re
 from bisect import bisect_left, bisect_right
 
 from quorum.answers.finding.phrases import first_form, repeats
+from quorum.answers.finding.question import NUMBER_WORDS, numbers_in, plain_number
+from quorum.answers.parsing.literals import in_digits
 from quorum.answers.parsing.numbers import FUNCTION, JOINERS, UNIT, ValueSpan, find_values, read_value
 
 _SENTENCE_START = re.compile(r"[.!?)*\n。✅]\s?[*_(#>-]{0,4}\s?(?=[\w¿])")
@@ -101,7 +103,8 @@ _BOLD = re.compile(r"\*\*([^*\n]{1,200})\*\*")
 _EXPRESSION_REACH = 200  # characters before and after a value that may belong to its expression
 _REASON = re.compile(
     r",?\s(?:because|since|while|whereas|as\s(?:there|each|we|it|he|she|they|\d)|given\sthat|weil|denn|porque|parce\sque|car|perch[ée]"
-    r"|omdat|ponieważ|потому\sчто|так\sкак)\b|因为|因為",
+    r"|omdat|ponieważ|потому\sчто|так\sкак)\b|因为|因為|,\s(?:each|compared|with\smost)\b"
+    r"|\s(?:(?:when|if|for|at)\s\$?[a-z]\s?=|(?:in|per|every)\s1\s)(?![^\n]*(?:=|\b(?:is|are)\b))",
     re.IGNORECASE,
 )
 # The whole that a value before it is part of: "$15 of her $40", "6 of the 10", "6 von 10", "18 pens in her 3 packs"
@@ -122,7 +125,7 @@ _RANGE = re.compile(r"[$€£¥₹]?\d[\d,.]*\s?[-–]\s?[$€£¥₹]?\d[\d,.]*
 # Two numbers side by side, half a calculation, a tag, words glued to a number, or a letter before one: `il y a 24`
 _NO_EXPRESSION = re.compile(
     r"\d\s?[$€£¥₹]\s?\d|\d\s+(?!\d{3}(?!\d)|\d+/)\d|^\s?(?:[*/+=^<>×·÷)]|[-–−]\s)|\d[A-Za-z]{3}|</?[a-z]"
-    r"|(?<![^\W\d_])[^\W\d_]\s+\d"
+    r"|(?<![^\W\d_])[^\W\d_]\s+[$€£]?\d"
 )
 _QUANTITY = re.compile(  # units are not part of a concluding value, but `1.5 million` is
     r"[-−]?\s?[$€£¥₹]?\s?\d[\d,]*(?:\.\d+)?\s?(?!hundred|thousand|[mbtr]{1,2}illion|dozen)[A-Za-z][A-Za-z&'’ ]*[²³]?",
@@ -135,7 +138,7 @@ _LIST = re.compile(r"[,;]|\b(?:and|or)\b")
 _IN_BRACKETS = re.compile(r"[(\[{][^()]*[)\]}]|\\?\{.*\}", re.DOTALL)
 _INTRODUCES_LIST = re.compile(
     r"(?:[:=]|\b(?:is|are|be|equals?|so|then|thus|hence|therefore|get|gives?|have|obtain|sind|ist|sont|est|son|es|sono|è"
-    r"|são|é|zijn|são|равны|являются))[\s*_$,]{0,6}\Z|(?:[是为は得]|所以|因此|故)[\s，]?\Z",
+    r"|either|são|é|zijn|são|равны|являются))[\s*_$,]{0,6}\Z|(?:[是为は得]|所以|因此|故)[\s，]?\Z",
     re.IGNORECASE,
 )
 # Where a formula holds: `3n + 1 for all n ≥ 1`
@@ -148,19 +151,33 @@ _OPERATION = re.compile(rf"[⁰-ⁿ²³√π/^+*×·∞]|[−-]\s|\b(?:{FUNCTION
 _CLAUSE_END = re.compile(r"[*_$`'\")]{0,4}(?:\s(?:[^\W\d_]+[ .]?){1,2})?[*_$`'\")]{0,4}\s*(?:[.;!?。]|\n|\Z)")
 _RELATION = re.compile(r"[<>]=?|[=≤≥]")
 _UNKNOWN = re.compile(r"(?<![A-Za-z])[A-Za-z](?![A-Za-z])")
+_RESTATES = re.compile(
+    r"(?P<aside>For (?:example|instance)|(?:Please n|N)ote that|The \w+ for (?:\S+ ){1,2}answer)"
+    r"|In other words|(?:This|That) \w+s\b"
+)
+_BEFORE_WORDS = re.compile(
+    r"\b(?<!This )(?<!That )(?:are|were|be|have|had|need|get|exactly|only|total of|[a-z]+s)\s\**\Z"
+)
+_IS_MORE = re.compile(r"\b(?:is|are) (?:\w+er|more|less) than\b")
+_LESS = re.compile(r"\b(?:small|low|few|short|cold|cheap|slow|light|young)e(?:r|st)\b|\ble(?:ss|ast)")
+_COPULA = re.compile(r"\b(?:is|be|equals|equal to)(?: also| about| approximately)?:? \Z")
+_SUBJECT = re.compile(
+    r"(?:(?:So|Thus|Hence|Therefore),? )?((?:[-\d(),./ ]|and){1,80}) (?:is|are) the (?!same)([^=\n]*)\Z"
+)
+_PREMISE = re.compile(r"(?:Since|Because)\b.{1,200}?, (?=[a-z])")
 _TIMES = re.compile(r"(?<=[\d)%])\s?x\s?(?=[\d$(.])")
 
 
-def last_value(text: str) -> str | None:
+def last_value(text: str, problem: str = "") -> str | None:
     """The value in the concluding sentence; None if the text has no number and no formula with a value.
 
     If the text is just a value, that is the answer. Otherwise, the answer is in the last concluding sentence
     ("Therefore, ...") with a value, or else in the last sentence with a value. In that sentence, the answer is the
     first of these that exists: the value in bold; the tuple or equation at the end; the result of the last computation
-    ("... = 525. Therefore, she saves $525 in 5 days" is $525); the last value. List and step numbers and ordinals are
-    ignored, unless the text has no other number and ends in an ordinal.
+    ("... = 525. Therefore, she saves $525 in 5 days" is $525); the last value that the problem does not give. List and
+    step numbers and ordinals are ignored, unless the text has no other number and ends in an ordinal.
     """
-    text = without_closing(text).strip()
+    text = _with_result_in_digits(without_closing(text).strip(), problem)
     if _RANGED.search(text, max(0, len(text) - _EXPRESSION_REACH)):
         text = _RANGED.sub("", text)
     if " not " in text:
@@ -179,12 +196,33 @@ def last_value(text: str) -> str | None:
         return position[1] if position else _formula(text)
     bounds = _sentence_starts(text, values)
     start, inside = _conclusion(text, bounds, values)
+    if (restates := _RESTATES.match(text, start)) and (earlier := [value for value in values if value.end <= start]):
+        begin, concluded = _conclusion(text[:start], bounds, earlier)
+        is_new = (
+            numbers_in(text[start:].replace("-", ""))
+            - numbers_in(text[begin:start].replace("-", ""))
+            - numbers_in(problem)
+        )
+        if restates["aside"] or (_SUMS_UP.match(text, begin) and not is_new):
+            start, inside = begin, concluded
     if lead := _CONCLUSION.match(text, start):
         rest = text[lead.end() : inside[-1].end + 80].lstrip(" ,:")
         alone = read_value(rest)
         if alone is not None and re.match(r"[$*\s]{0,4}(?:\.?\s*\Z|\.?\s*\n)", rest[alone.end :]):
             return alone.content  # "Thus, x = 4 and y = 3."
-    return _choose(text, start, inside)
+    return _choose(text, start, inside, problem)
+
+
+def _with_result_in_digits(text: str, problem: str) -> str:
+    """Rewrite a number in words in the last sentence, if that has no other new number: "There are four angles." """
+    start = max(text.rfind("\n"), text.rfind(". "), len(text) - _EXPRESSION_REACH, -1) + 1
+    for words in NUMBER_WORDS.finditer(text, start):
+        if _BEFORE_WORDS.search(text, start, words.start()) and not text.startswith(" of ", words.end()):
+            is_concluding = _CONCLUSION.match(last := text[start:].lstrip()) or _SUMS_UP.match(last)
+            is_only = numbers_in(last) - numbers_in(problem) == numbers_in(words[0])
+            if is_only and (is_concluding or not _DIGIT.search(text, 0, start)):
+                return text[: words.start()] + in_digits(words[0]) + text[words.end() :]
+    return text
 
 
 def _formula(text: str) -> str | None:
@@ -204,22 +242,11 @@ def calculates(text: str) -> bool:
 
 def repeated_result(text: str, start: int, sentence: str) -> str | None:
     """The value in a sentence that repeats the result of the last calculation before it, which ends at `start`."""
-    return None if "=" in sentence else _same_as_result(text, start, find_values(sentence))
+    value = None if "=" in sentence else _same_as_result(text, start, find_values(sentence))
+    return value.answer if value else None
 
 
-def repeated_output(text: str, printed: str, problem: str) -> str | None:
-    """The value in the concluding sentence that code has printed, if its other values are all given in the problem."""
-    text = without_closing(text).strip()
-    values, result = find_values(text), last_value(printed[-_REACH:])
-    if not values or result is None:
-        return None
-    _, inside = _conclusion(text, _sentence_starts(text, values), values)
-    stated = {_plain(value.answer): value.answer for value in inside}
-    repeated = stated.pop(_plain(result), None)
-    return repeated if repeated and stated.keys() <= {_plain(value.answer) for value in find_values(problem)} else None
-
-
-def _same_as_result(text: str, start: int, values: list[ValueSpan]) -> str | None:
+def _same_as_result(text: str, start: int, values: list[ValueSpan]) -> ValueSpan | None:
     """The last of the values that is the result of the last calculation before `start`.
 
     `1 pack × 1 dollar = 1 dollar` calculates nothing, so it does not count.
@@ -230,11 +257,11 @@ def _same_as_result(text: str, start: int, values: list[ValueSpan]) -> str | Non
     if result is None:
         return None
     line = text[max(text.rfind("\n", 0, result.start()), result.start() - _EXPRESSION_REACH) + 1 : result.start()]
-    number = _plain(result[1])
-    operands = {_plain(operand) for operand in _OPERAND.findall(line.rpartition(":")[2])}
+    number = plain_number(result[1])
+    operands = {plain_number(operand) for operand in _OPERAND.findall(line.rpartition(":")[2])}
     if operands == {number}:
         return None
-    return next((value.answer for value in reversed(values) if _plain(value.answer) == number), None)
+    return next((value for value in reversed(values) if plain_number(value.answer) == number), None)
 
 
 def _sentence_starts(text: str, values: list[ValueSpan]) -> list[int]:
@@ -288,14 +315,17 @@ def _goes_on(text: str, concluded: list[ValueSpan], last: int, final: list[Value
         return True
     is_closing = len(text) - final[-1].end <= _LONGEST_SEQUEL
     results = final[-1:] if text[: final[-1].start].rstrip("$ ").endswith("=") else final  # and not their operands
-    is_new = all(_plain(value.answer) != _plain(concluded[-1].answer) for value in results)
+    is_new = all(plain_number(value.answer) != plain_number(concluded[-1].answer) for value in results)
     if not is_closing or not text.endswith(".") or _CHECKS.search(text, end):
         return False
     return _SUMS_UP.match(text, last) is not None or (is_new and "=" in text[end:])
 
 
-def _choose(text: str, start: int, inside: list[ValueSpan]) -> str:
+def _choose(text: str, start: int, inside: list[ValueSpan], problem: str) -> str:
     inside = _main_clause(text, start, inside)
+    subject = _SUBJECT.match(text, start)  # "So (2, 4) is the midpoint of (0, 2) and (4, 6)."
+    if subject and numbers_in(subject[2]) <= numbers_in(problem) and (value := read_value(subject[1])):
+        return value.content
     bold = _last_bold(text, start, inside)
     if bold is not None:
         return _whole(text, start, bold)
@@ -304,16 +334,34 @@ def _choose(text: str, start: int, inside: list[ValueSpan]) -> str:
         and first_form(text[inside[-2].start : inside[-1].end]) != text[inside[-2].start : inside[-1].end]
     ):
         return _whole(text, start, inside[-2])
-    is_calculation = len(inside) == 1 or "=" in text[start : inside[-1].end]
-    is_calculation = is_calculation or _IN_WORDS.search(text, start, inside[-1].start) is not None
-    return (None if is_calculation else _same_as_result(text, start, inside)) or _whole(text, start, inside[-1])
+    return _whole(text, start, inside[0] if len(inside) == 1 else _asked_value(text, start, inside, problem))
+
+
+def _asked_value(text: str, start: int, inside: list[ValueSpan], problem: str) -> ValueSpan:
+    """Of several values in a sentence, the one that answers the problem."""
+    last = inside[-1]
+    if _IN_WORDS.search(text, start, last.start):
+        return last
+    if (equals := text.rfind("=", start, last.end)) >= 0:
+        inside = [value for value in inside if value.end > equals]
+    elif said := _IS_MORE.search(text, inside[-2].end, last.start):  # "2/5 is larger than 3/8"
+        is_opposite = "which" in problem.lower() and bool(_LESS.search(said[0])) != bool(_LESS.search(problem))
+        return last if is_opposite else inside[-2]
+    elif result := _same_as_result(text, start, inside):
+        return result
+    if _COPULA.search(text, start, last.start):
+        return last
+    new = [value for value in inside if not numbers_in(value.answer) <= numbers_in(problem)]
+    return (new or inside)[-1]
 
 
 def _main_clause(text: str, start: int, inside: list[ValueSpan]) -> list[ValueSpan]:
     """The values without those that explain the first ones: "It's 42, because there are 6 rows", "12 (in 2 steps)"."""
     if len(inside) == 1:
         return inside
-    reason = _REASON.search(text, inside[0].end, inside[-1].end)
+    if premise := _PREMISE.match(text, start, inside[-1].start):
+        inside = [value for value in inside if value.start >= premise.end()]
+    reason = _REASON.search(text, inside[0].end, inside[-1].end + 1)
     kept = [value for value in inside if reason is None or value.start < reason.start()]
     kept = [
         value
@@ -347,7 +395,7 @@ def _whole(text: str, floor: int, found: ValueSpan) -> str:
         return found.answer
     if _relates_unknowns(value.content) and "=" in text[begin + value.end :]:
         return found.answer  # a step, from which the text goes on
-    lead = text[max(floor, begin - 12) : begin] + _NOISE.match(before)[0]  # type: ignore[index]
+    lead = text[max(0, begin - 12) : begin] + _NOISE.match(before)[0]  # type: ignore[index]
     is_alone = _INTRODUCES_LIST.search(lead) and _CLAUSE_END.match(after, value.end - len(before))
     return _result(value.content, is_alone=bool(is_alone)) or found.answer
 
@@ -392,8 +440,3 @@ def _last_bold(text: str, start: int, inside: list[ValueSpan]) -> ValueSpan | No
         if index >= 0 and value.start < spans[index][1]:
             return value
     return None
-
-
-def _plain(number: str) -> str:
-    digits = number.strip("$€£¥₹ ").replace(",", "")
-    return digits.rstrip("0").rstrip(".") if "." in digits else digits

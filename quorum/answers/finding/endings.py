@@ -51,14 +51,14 @@ def end_of_solution(text: str, answered: int) -> int:
         _SYSTEM_PROMPT.search(text, answered) if answered else None,
     )
     cuts = [cut.start() for cut in found if cut] + [text.find("[INST]", first)]
-    for start in sorted(_questions(text)) if ":" in text or "#" in text or "：" in text else ():
+    for start in sorted(question_labels(text)) if ":" in text or "#" in text or "：" in text else ():
         if answered <= start or _CONCLUSION.search(text[max(0, start - _CONCLUSION_REACH) : start]):
             cuts.append(start)
             break
     return min((cut for cut in cuts if cut >= 0), default=len(text))
 
 
-def _questions(text: str) -> Iterator[int]:
+def question_labels(text: str) -> Iterator[int]:
     """Where labels such as `Question:` begin."""
     for word in _ASCII_WORDS if text.isascii() else _QUESTION_WORDS:
         place = text.find(word)
@@ -88,6 +88,7 @@ _RESULT = re.compile(  # a value with its unit, or a closed formula
 )
 _PROSE = re.compile(r"(?<![\\A-Za-z])[^\W\d_]{2}")
 _OPEN_FORMULA = re.compile(r"\\(?<!\\\\)[(\[](?:[^\\]|\\[^()\[\]])*+\\?\Z")
+CLOSING_TAG = re.compile(r"(?:</(?!tool|code|su[bp])\w+>|<end \w+>|\n[Aa]nswer -?\d+)\s*\Z")
 _ENDING_REACH = 300  # characters
 _MIN_BROKEN = 40  # characters; a shorter text may be nothing but an answer
 

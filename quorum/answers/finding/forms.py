@@ -10,7 +10,8 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Literal, NamedTuple
 
-from quorum.answers.comparing.choices import has_choices
+from quorum.answers.comparing.asked import ASKS_ROUNDED
+from quorum.answers.comparing.choices import choice_texts, has_choices
 from quorum.answers.finding.boxes import find_boxes
 from quorum.answers.finding.phrases import chosen_letter
 from quorum.answers.parsing.names import items
@@ -64,6 +65,10 @@ _ASKS_SEVERAL = re.compile(
     r"|\b(?:find|determine|what are) (?:the|both|all)(?: \w+){0,2} (?:roots|solutions|values|zeros)\b",
     re.IGNORECASE | re.DOTALL,
 )
+_ALTERNATIVES = re.compile(r"\b(?:[A-Za-z]+, ){0,4}[A-Za-z]+,? or (?:an? )?[A-Za-z]+(?=[?.:])")
+_PROPERTIES = {"the parity of": ["even", "odd"], "the sign of": ["positive", "negative"]}
+_ASKS_NUMBER = re.compile(r"\b(?:how|what|find|compute|calculate|probability|number of)\b", re.IGNORECASE)
+_ROUNDED = re.compile(r"\s?(?:≈|\\approx)\s?(-?\d+\.\d+)(?=[\s.$}]*(?:\\[])]|[a-z]|\Z))")
 _QUESTION_REACH = 1_000  # characters at the end of a problem
 
 Kind = Literal["value", "verdict", "date", "letter", "words"]
@@ -124,6 +129,29 @@ def in_form(kind: Kind, text: str) -> str | None:
         return stated[1].partition(". ")[0].strip(".*\"' ") or None
     reply = end.rstrip(".")
     return reply if _WORDS.fullmatch(reply) and not _DECLINES.search(reply) else None
+
+
+def offered_words(text: str, problem: str) -> str | None:
+    """The one alternative of the problem that the last sentence names: "So 21 is odd" for "Is it even or odd?"."""
+    question = problem[-_REACH:]
+    listed = _ALTERNATIVES.search(question) if " or " in question and not _ASKS_NUMBER.search(question) else None
+    offered = re.split(r",? or (?:an? )?|, ", listed[0]) if listed else []
+    offered = next((words for asked, words in _PROPERTIES.items() if asked in question), offered)
+    offered = [words.strip() for words in choice_texts(problem).values()] or offered
+    if not offered or not all(len(words) > 1 and _WORDS.fullmatch(words) for words in offered):
+        return None
+    if offered[0].lower() in _VERDICTS:
+        return in_form("verdict", text)
+    sentence = re.split(r"\. |\n", text[-_REACH:].strip())[-1].partition(" than ")[0]
+    named = [words for words in offered if re.search(rf"\b{re.escape(words)}\b", sentence, re.IGNORECASE)]
+    return named[0] if len(named) == 1 and not re.search(r"(?:not|n['’]t|\bif|whether)\b", sentence) else None
+
+
+def rounded_form(answer: str, text: str, problem: str) -> str:
+    """Of `sin(2.5) ≈ 0.598`, the second is the answer if the problem asks to round."""
+    place = text.rfind(answer, -_REACH)
+    rounded = _ROUNDED.match(text, place + len(answer)) if place >= 0 else None
+    return rounded[1] if rounded and ASKS_ROUNDED.search(problem) else answer
 
 
 def all_parts(num_parts: int | None, text: str, start: int) -> str | None:

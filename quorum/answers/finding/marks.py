@@ -110,7 +110,7 @@ def last_firm(text: str, *, reach: int = MAX_SOLUTION) -> Statement | None:
     return None
 
 
-def guess(solution: str, *, last_number: bool) -> str | None:
+def guess(solution: str, *, last_number: bool, problem: str = "") -> str | None:
     """The answer of a text that states none: the whole reply if it is a choice, or else the concluding value."""
     line = solution.rfind("\n", 0, -_CONCLUSION_REACH) + 1
     reply = (solution[line:] if _DIGIT.search(solution, line) else solution).strip()
@@ -118,7 +118,7 @@ def guess(solution: str, *, last_number: bool) -> str | None:
         return tidy(reply)
     is_choice = "\n" not in reply and not reply.startswith("A:")  # which stands for "Answer:"
     letter, rest = split_choice(reply) if is_choice else ("", reply)
-    value = last_value(rest) if last_number else None
+    value = last_value(rest, problem) if last_number else None
     return None if value is None else tidy(letter + value)
 
 
@@ -196,17 +196,25 @@ def _boxed(text: str) -> list[Statement]:
 
 
 def _with_statements(text: str, boxed: list[Statement]) -> list[Statement]:
-    return boxed + [s for s in find_statements(text, boxed) if not (boxed and _is_remark(text, boxed[-1], s))]
+    found, mark = list(boxed), boxed[-1] if boxed else None
+    for statement in find_statements(text, boxed):
+        if not (mark and _is_remark(text, mark, statement)):
+            found.append(statement)
+            if statement.firm and text[statement.start : statement.end].lower().startswith(("####", "final")):
+                mark = max(mark or statement, statement)
+    return found
 
 
 def _is_remark(text: str, box: Statement, statement: Statement) -> bool:
-    """Whether a statement only checks a box or comments on it: "\\boxed{14}. Indeed, the roots are 2 and 7."
+    """Whether a statement only checks a mark or comments on it: "\\boxed{14}. Indeed, the roots are 2 and 7."
 
     Corrections still count, and so do results that follow from a boxed step: "\\boxed{3k}. So the answer is 15."
     The answer in another case does not: "\\boxed{10}. Had there been six, the answer is 12."
     """
     if not 0 <= statement.start - box.end <= _TAILS[-1]:
         return False
+    if statement.answer.lower() == "correct" and _REMARK.search(text, box.end, statement.end):
+        return True
     between = text[box.end : statement.end]
     if (case := _OTHER_CASE.search(between)) and (not case["may_go_on"] or _AMOUNT.fullmatch(box.answer)):
         return not _CORRECTION.search(between, 0, case.start())

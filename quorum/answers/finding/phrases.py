@@ -62,7 +62,7 @@ def announcements(lowered: str) -> Iterator[tuple[int, int]]:
     is_ascii = lowered.isascii()
     nouns = SPACED_NOUNS if not is_ascii else () if " the " in lowered else ASCII_NOUNS
     for noun in [noun for noun in nouns if noun in lowered]:
-        for place in _places(lowered, noun):
+        for place in places_of(lowered, noun):
             is_word = place == 0 or not (lowered[place - 1].isalpha() or lowered[place - 1] == "-")
             end = place + len(noun)
             after = _AFTER_NOUN.match(lowered, end) or (
@@ -71,19 +71,19 @@ def announcements(lowered: str) -> Iterator[tuple[int, int]]:
             if is_word and after:
                 yield place, after.end()
     for noun in [noun for noun in _RESULTS if noun in lowered]:
-        for place in _places(lowered, noun):
+        for place in places_of(lowered, noun):
             if not lowered[max(0, place - 1) : place].isalpha() and (alone := _ALONE.match(lowered, place + len(noun))):
                 yield place, alone.end()
     if not is_ascii:
         for noun in CONNECTED_NOUNS:
-            for place in _places(lowered, noun):
+            for place in places_of(lowered, noun):
                 if after := _AFTER_CONNECTED_NOUN.match(lowered, place + len(noun)):
                     yield place, after.end()
         if "选" in lowered or "選" in lowered or "正确" in lowered:
             yield from (choice.span() for choice in _CHOOSES.finditer(lowered))
 
 
-def _places(text: str, word: str) -> Iterator[int]:
+def places_of(text: str, word: str) -> Iterator[int]:
     place = text.find(word)
     while place >= 0:
         yield place

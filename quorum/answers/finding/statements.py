@@ -2,13 +2,13 @@
 
 import re
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from quorum.answers.finding.boxes import is_empty_box
 from quorum.answers.finding.conclusion import calculates, last_value, repeated_result
 from quorum.answers.finding.endings import end_of_solution, is_broken
-from quorum.answers.finding.phrases import announcements, chosen_letter, first_form, limit_at
+from quorum.answers.finding.phrases import announcements, chosen_letter, first_form, limit_at, places_of
 from quorum.answers.parsing.cleaning import split_choice, tidy
 from quorum.answers.parsing.numbers import LONGEST_ANSWER, Value, math_segment, read_value
 from quorum.answers.parsing.units import DATE
@@ -88,20 +88,13 @@ def _possible_starts(lowered: str) -> list[int]:
     starts: set[int] = set()
     for word in _OPENING_WORDS:
         if word in lowered:
-            starts.update(_places(lowered, word))
+            starts.update(places_of(lowered, word))
     for word in inner:
         if word in lowered:
-            for place in _places(lowered, word):
+            for place in places_of(lowered, word):
                 starts.add(place)
                 starts.update(lead.start() for lead in _LEAD.finditer(lowered, max(0, place - _REACH), place))
     return sorted(starts)
-
-
-def _places(text: str, word: str) -> Iterator[int]:
-    place = text.find(word)
-    while place >= 0:
-        yield place
-        place = text.find(word, place + 1)
 
 
 _FILLER = re.compile(
@@ -137,6 +130,13 @@ _NO_ANSWER = re.compile(
     r"|found|given|in\b|the\b|as\b|that\b|an?\b(?!\s(?:half|third|quarter|dozen|hundred|thousand|million|billion)\b)|to\b|see\b|shown|consistent|confirmed|good|fine|what|when|where|how|based"
     r"|step|this\b|these\b|we\b|i\b|you\b|let|reached|unique|already|still|even\b|odd\b|of\b|negative|positive|same|valid|invalid|hard|easy|\[|\.\.\.|…)",
     re.IGNORECASE,
+)
+# Remarks in a sentence, but answers after a colon or with a capital: "The answer is: odd", "The answer is Step 2"
+_LABEL = re.compile(
+    r"[`\"']?((?:(?:an?|the|not) )?(?:(?:in)?(?:correct|valid|consistent)|right|wrong|even|odd|negative|positive|same"
+    r"|unique|unknown|simple|good|hard|easy|neither|never)(?: (?:tri)?angle| number| function)?|step \d{1,3}\b)"
+    r"[*_`\"' ]{0,4}(?:[.!](?!\d)|$|(?:,? (?:because|since|where)|(?<!\d) [-–—(]))",
+    re.IGNORECASE | re.MULTILINE,
 )
 # What explains an answer in words: "yes, because it has 2 divisors", "Yes (2 divisors)"
 _REASON = re.compile(r",?\s(?:because|since)\b|(?<!ed)(?<!en),?\sas\b|\s\(", re.IGNORECASE)
@@ -287,6 +287,8 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
             return None  # a turn that opens with "A:"
         if line and (verdict := _VERDICT.match(line[0])):
             return _Read(verdict[1], certain=not _is_hypothetical(text, marker, floor))
+        if (label := _LABEL.match(payload)) and _announces_label(text, marker, payload):
+            return _Read(label[1])
         if line and (letter := chosen_letter(line[0])):
             return _Read(letter, certain=not _is_hypothetical(text, marker, floor))
         if limit := limit_at(payload):
@@ -305,6 +307,12 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
     if marker.kind in ("letter", "roots", "of", "mathematics") or value is not None:
         return None
     return _read_prose(text, marker, payload)
+
+
+def _announces_label(text: str, marker: Marker, payload: str) -> bool:
+    opens_steps = marker.kind != "verb" and payload[:4].lower() == "step" and len(payload.split()) > 2
+    is_set_off = marker.kind != "verb" or text[marker.end - 1] in ":：" or payload[:3].istitle()
+    return is_set_off and not opens_steps and _opens_line(text, marker)
 
 
 def _is_heading(payload: str) -> bool:

@@ -89,6 +89,7 @@ _LEAD = re.compile(
 )
 _LEAD_STARTS = frozenset("\\aAtTfF")
 _DOLLAR = re.compile(r"(?<!\\)\$")
+_MODULE = re.compile(r"\b(?:np|numpy|math|sympy)\.(?=[a-z])(log(?=\([^,]*\Z))?")  # np.sqrt(2)
 _TIMES_TEN = re.compile(r"(?<=\d) ?x ?(?=10 ?\^)")  # as in `3 x 10^8`
 _TAIL = " \t\r\n.,;:!\\"
 
@@ -108,6 +109,8 @@ def clean(text: str) -> str:
         text = _DOLLAR.sub(" ", text)
     if "x" in text and "^" in text:
         text = _TIMES_TEN.sub(r"\\times ", text)
+    if "p." in text or "math." in text or "py." in text:
+        text = _MODULE.sub(lambda found: "ln" if found[1] else "", text)
     if "mod" in text:
         text = _PLAIN_MODULUS.sub(r"\\pmod", text) if "equiv" in text else text
         text = _MODULUS.sub(lambda found: f"\\pmod{{{found['bracketed'] or found['bare']}}}", text)

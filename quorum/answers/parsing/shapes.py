@@ -1,5 +1,6 @@
 """How an expression is written, apart from spacing, brackets, and the order of its terms and factors."""
 
+import math
 from collections import Counter
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -20,9 +21,32 @@ class Shape(NamedTuple):
             yield from part.walk()
 
     @property
-    def size(self) -> int:
-        """The number of its numbers, names and functions."""
-        return sum(shape.head not in ("+", "*", "^", "negative", "inverse") for shape in self.walk())
+    def terms(self) -> tuple["Shape", ...]:
+        return self.parts if self.head == "+" else (self,)
+
+    @property
+    def factors(self) -> tuple["Shape", ...]:
+        return self.parts[0].factors if self.head == "negative" else self.parts if self.head == "*" else (self,)
+
+    @property
+    def base(self) -> "Shape":
+        return self.parts[0] if self.head == "^" else self
+
+    @property
+    def exponent(self) -> int:
+        return self.parts[1].coefficient if self.head == "^" else 1
+
+    @property
+    def coefficient(self) -> int:
+        return math.prod(int(factor.head) for factor in self.factors if factor.is_integer)
+
+    @property
+    def is_integer(self) -> bool:
+        return self.head.isdecimal() and len(self.head) <= 100  # a longer one takes too long to test for a prime
+
+    @property
+    def is_constant(self) -> bool:
+        return all(shape.parts or shape.head[0].isdigit() for shape in self.walk())
 
     def contains(self, other: "Shape") -> bool:
         """Whether the other is a part of this, or some terms or factors of one."""

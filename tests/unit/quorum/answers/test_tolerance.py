@@ -57,3 +57,11 @@ def test_every_reward_takes_it():
 def test_an_invalid_one_is_an_error_and_no_reward_of_zero(tolerance):
     with pytest.raises(InputError, match="invalid tolerance"):
         rewards.correct(["1"], answer=["1"], tolerance=tolerance)
+
+
+def test_it_does_not_reward_a_copy():
+    grades = [
+        quorum.grade(answer, expected="1.61", problem="Compute 673/418.", tolerance="1%")
+        for answer in ("673/418", "1.6")
+    ]
+    assert grades == [False, True]
