@@ -348,7 +348,8 @@ def _asked_value(text: str, start: int, inside: list[ValueSpan], problem: str) -
         is_opposite = "which" in problem.lower() and bool(_LESS.search(said[0])) != bool(_LESS.search(problem))
         return last if is_opposite else inside[-2]
     elif result := _same_as_result(text, start, inside):
-        return result
+        is_given = numbers_in(result.answer) <= numbers_in(problem)
+        return last if is_given and _COPULA.search(text, start, last.start) else result
     if _COPULA.search(text, start, last.start):
         return last
     new = [value for value in inside if not numbers_in(value.answer) <= numbers_in(problem)]
