@@ -12,7 +12,7 @@ from quorum.answers.comparing.choices import has_choices
 from quorum.answers.finding.boxes import is_empty_box
 from quorum.answers.finding.endings import CLOSING_TAG, Ending, end_of_solution, ending, is_broken
 from quorum.answers.finding.forms import Form, all_parts, asked_form, form_of, in_form, offered_words, rounded_form
-from quorum.answers.finding.marks import MAX_SOLUTION, find_answer, guess, last_firm
+from quorum.answers.finding.marks import MAX_SOLUTION, find_answer, guess, in_sentence, last_firm
 from quorum.answers.finding.phrases import chosen_letter
 from quorum.answers.finding.question import before_next_question
 from quorum.answers.finding.thinking import (
@@ -187,6 +187,8 @@ class _Sample:
             answer = in_form(self._form.kind, solution) or offered_words(solution, problem) or answer
         elif statement and is_marked and solution.find("box", 0, statement.start) >= 0:
             answer = all_parts(self._form.num_parts, solution, statement.start) or answer
+        elif statement:
+            answer = in_sentence(statement, solution, problem)
         if answer is None and self.problem is not None and has_choices(self.problem):
             answer = chosen_letter(solution.strip().rpartition("\n")[2])
         answer = answer and rounded_form(answer, solution, problem)

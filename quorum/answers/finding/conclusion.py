@@ -99,6 +99,7 @@ _IN_WORDS = re.compile(  # 32 + 48 is 80
     r"\d\s?(?:[-+*/×÷]|\sx|plus|minus|times|divided\sby)\s?[$€£]?\d[\d.,]{0,40}(?:\s\w{1,20}){0,3}?,?\s(?:which\s)?(?:is|equals)\s\Z"
 )
 _BOLD = re.compile(r"\*\*([^*\n]{1,200})\*\*")
+_BOLD_RESULT = re.compile(r"\b(?:is|was|in) \*\*(-?\$?\d[\d,]*(?:\.\d+)?%?)\*\*(?!(?s:.*)\bSo\b)")
 # A clause that explains the value before it
 _EXPRESSION_REACH = 200  # characters before and after a value that may belong to its expression
 _REASON = re.compile(
@@ -205,6 +206,9 @@ def last_value(text: str, problem: str = "") -> str | None:
         )
         if restates["aside"] or (_SUMS_UP.match(text, begin) and not is_new):
             start, inside = begin, concluded
+    bold = _BOLD_RESULT.search(text) if text.count("**") == 2 and "=" not in text else None
+    if bold and not _CONCLUSION.match(text, start):
+        return bold[1]  # a reply that gives its result first
     if lead := _CONCLUSION.match(text, start):
         rest = text[lead.end() : inside[-1].end + 80].lstrip(" ,:")
         alone = read_value(rest)
@@ -242,7 +246,7 @@ def calculates(text: str) -> bool:
 
 def repeated_result(text: str, start: int, sentence: str) -> str | None:
     """The value in a sentence that repeats the result of the last calculation before it, which ends at `start`."""
-    value = None if "=" in sentence else _same_as_result(text, start, find_values(sentence))
+    value = None if "=" in sentence else _same_as_result(text, start, _main_clause(sentence, 0, find_values(sentence)))
     return value.answer if value else None
 
 
@@ -358,7 +362,7 @@ def _asked_value(text: str, start: int, inside: list[ValueSpan], problem: str) -
 
 def _main_clause(text: str, start: int, inside: list[ValueSpan]) -> list[ValueSpan]:
     """The values without those that explain the first ones: "It's 42, because there are 6 rows", "12 (in 2 steps)"."""
-    if len(inside) == 1:
+    if len(inside) <= 1:
         return inside
     if premise := _PREMISE.match(text, start, inside[-1].start):
         inside = [value for value in inside if value.start >= premise.end()]

@@ -138,9 +138,9 @@ def offered_words(text: str, problem: str) -> str | None:
     offered = re.split(r",? or (?:an? )?|, ", listed[0]) if listed else []
     offered = next((words for asked, words in _PROPERTIES.items() if asked in question), offered)
     offered = [words.strip() for words in choice_texts(problem).values()] or offered
-    if not offered or not all(len(words) > 1 and _WORDS.fullmatch(words) for words in offered):
+    if not offered or not all(len(words) > 1 and not _MATHEMATICS.search(words) for words in offered):
         return None
-    if offered[0].lower() in _VERDICTS:
+    if offered[0].lower() in ("yes", "no"):
         return in_form("verdict", text)
     sentence = re.split(r"\. |\n", text[-_REACH:].strip())[-1].partition(" than ")[0]
     named = [words for words in offered if re.search(rf"\b{re.escape(words)}\b", sentence, re.IGNORECASE)]

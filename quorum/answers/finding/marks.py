@@ -8,6 +8,7 @@ from quorum.answers.finding.boxes import Box, find_boxes, find_tags
 from quorum.answers.finding.conclusion import last_value, repeated_result
 from quorum.answers.finding.endings import end_of_solution
 from quorum.answers.finding.phrases import first_form, value_in_sentence
+from quorum.answers.finding.question import numbers_in
 from quorum.answers.finding.statements import Statement, find_markers, find_statements
 from quorum.answers.parsing.cleaning import split_choice, tidy
 from quorum.answers.parsing.notations import in_english_style, with_english_joiners
@@ -61,6 +62,9 @@ _OTHER_CASE = re.compile(  # a last sentence that starts with a condition
     r"|(?P<may_go_on>with(?:out)?|for|when|under)\b(?! (?:this|that|these|the given)\b))"
     r"(?:(?!final|correct|total)[^.!?\n]|\.\d){0,200}\Z",
     re.IGNORECASE,
+)
+_SENTENCES = re.compile(
+    r"(?<=:)[\s*]*(?P<first>[A-Z](?:[^.\n]|\.\d){1,300})(?:(?s:.{0,300})\s(?P<conclusion>Therefore,.{1,200})\s*\Z)?"
 )
 # A whole reply that is a choice (`C`, `(C)`, `C. Paris`) or a verdict
 _SHORT_REPLY = re.compile(
@@ -120,6 +124,15 @@ def guess(solution: str, *, last_number: bool, problem: str = "") -> str | None:
     letter, rest = split_choice(reply) if is_choice else ("", reply)
     value = last_value(rest, problem) if last_number else None
     return None if value is None else tidy(letter + value)
+
+
+def in_sentence(statement: Statement, solution: str, problem: str) -> str:
+    """The result of sentences after "Answer:", if they go on to a conclusion or end in a number of the problem."""
+    found = _SENTENCES.match(solution, statement.end) if _AMOUNT.fullmatch(statement.answer.rstrip("%")) else None
+    if found is None or _REMARK.search(found[0]):
+        return statement.answer
+    is_given = numbers_in(statement.answer) <= numbers_in(problem)
+    return last_value(found["conclusion"] or (found["first"] if is_given else ""), problem) or statement.answer
 
 
 def _read(text: str) -> Stated:
