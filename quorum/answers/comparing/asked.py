@@ -35,7 +35,7 @@ def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
         expected: given for grading only. Variables may then be renamed, so the result is not meant to be shown.
             An answer that only hands the question back becomes `COPY`.
     """
-    asked = _in_asked_form(answer, problem, expected)
+    asked = _finished(answer, problem) if answer == expected else _in_asked_form(answer, problem, expected)
     if not expected or answer == expected:
         return asked
     return COPY if leaves_work_undone(asked, problem, _finished(expected, problem)) else asked

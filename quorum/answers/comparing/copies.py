@@ -53,16 +53,17 @@ def leaves_work_undone(answer: str, problem: str, finished: str) -> bool:
         return False
     key, problem = key_of(answer), problem[-_MAX_PROBLEM:]
     is_equal = key == key_of(finished)
-    if not is_equal and (_DECIMAL.fullmatch(answer) or not _DECIMAL.fullmatch(finished)):
+    # A tolerance must not accept the question's own formula for its rounded value.
+    is_rounded = _DECIMAL.fullmatch(finished) and not _DECIMAL.fullmatch(answer)
+    if not is_equal and not (is_rounded and is_within(key, key_of(finished), "10%")):
         return False
     if is_equal and _keeps_notation(answer, problem, finished):
         return True
     own, wanted = (_result(syntax_tree(_E_NOTATION.sub(r"*10^{\1}", text)), key) for text in (answer, finished))
     if own is None or wanted is None or shape_of(own) == shape_of(wanted):
         return False
-    if not is_equal:  # a tolerance must not accept the question's own formula for its rounded value
-        is_near = is_within(key, key_of(finished), "10%")
-        return is_near and any(shape_of(own).contains(shape_of(given)) for given in _formulas(problem).get(key, ()))
+    if not is_equal:
+        return any(shape_of(own).contains(shape_of(given)) for given in _formulas(problem).get(key, ()))
     if not all(form.fit(shape_of(own)) >= form.fit(shape_of(wanted)) for form in asked_forms(problem)):
         return True
     return any(_is_no_further(own, given, wanted, problem) for given in _formulas(problem).get(key, ()))
@@ -133,6 +134,8 @@ def _is_number(node: Node) -> bool:
     match nodes.ungroup(node):
         case nodes.Negative(operand=inner) | nodes.Quantity(value=inner) | nodes.Degree(operand=inner):
             return _is_number(inner)
+        case nodes.Binary("+" | "-", real, nodes.Binary("*", nodes.Number(value=0), nodes.Symbol("i"))):
+            return _is_number(real)
         case nodes.Binary("/", nodes.Number(value=p) | nodes.Negative(nodes.Number(value=p)), nodes.Number(value=q)):
             return bool(p.q == 1 and q > 1 and (p / q).q == q)
         case nodes.Binary("+", nodes.Number(value=whole), nodes.Binary("/", nodes.Number(p), nodes.Number(q)) as part):

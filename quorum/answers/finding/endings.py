@@ -61,7 +61,7 @@ def end_of_solution(text: str, answered: int) -> int:
 def question_labels(text: str) -> Iterator[int]:
     """Where labels such as `Question:` begin."""
     for word in _ASCII_WORDS if text.isascii() else _QUESTION_WORDS:
-        place = text.find(word)
+        place = text.find(word) if word[0] in text else -1  # one character is found many times faster
         while place >= 0:
             end = place + _QUESTION_REACH
             if (

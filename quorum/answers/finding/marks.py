@@ -131,8 +131,11 @@ def in_sentence(statement: Statement, solution: str, problem: str) -> str:
     found = _SENTENCES.match(solution, statement.end) if _AMOUNT.fullmatch(statement.answer.rstrip("%")) else None
     if found is None or _REMARK.search(found[0]):
         return statement.answer
-    is_given = numbers_in(statement.answer) <= numbers_in(problem)
-    return last_value(found["conclusion"] or (found["first"] if is_given else ""), problem) or statement.answer
+    if found["conclusion"] or numbers_in(statement.answer) <= numbers_in(problem):
+        value = last_value(found["conclusion"] or found["first"], problem)
+        if value and not numbers_in(value) <= numbers_in(problem):
+            return value
+    return statement.answer
 
 
 def _read(text: str) -> Stated:

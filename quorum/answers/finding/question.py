@@ -14,6 +14,7 @@ NUMBER_WORDS = re.compile(
 )
 _NUMBER = re.compile(r"(?:(?<![\w)])-)?\d+(?:,\d{3})*(?:[./]\d+)?")
 _QUESTION = re.compile(r"[^:]{1,30}:[\s*]*([A-Z][a-z]* [^?=\n]{1,600})(?:\?|\.?\s*\Z|\.\s+(?:A|Answer|Solution):)")
+_LABEL = re.compile(r"(?:Q|Question|Problem|Exercise|Human|User)(?: \d+)?\**:")  # a quick first test
 _HAS_ANSWERED = re.compile(r"(?:\d[a-z ]*|know|sure|idea)\.\Z")
 _REACH = 2_000  # characters; a longer reply marks its answer
 
@@ -31,7 +32,7 @@ def plain_number(number: str) -> str:
 
 def before_next_question(text: str, problem: str) -> str:
     """The text up to a question with numbers of its own. A sub-question or the repeated problem brings none."""
-    start = min(question_labels(text[:_REACH]), default=0) if ":" in text else 0
+    start = min(question_labels(text[:_REACH]), default=0) if _LABEL.search(text, 0, _REACH) else 0
     reply, question = text[:start].rstrip(), _QUESTION.match(text, start)
     may_repeat = problem[:40] in text[start:] if problem else not _HAS_ANSWERED.search(reply)
     if not reply or question is None or reply.endswith(":") or may_repeat:

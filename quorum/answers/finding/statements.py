@@ -60,7 +60,7 @@ class Marker(NamedTuple):
 
 def find_markers(text: str) -> list[Marker]:
     """Find every place that announces an answer, in order. Many turn out not to have one."""
-    lowered = text.lower() if text.isascii() else text.translate(_OTHER_CASES).lower()
+    lowered = (text.translate(_OTHER_CASES) if any(map(text.__contains__, map(chr, _OTHER_CASES))) else text).lower()
     markers = english_markers(text, lowered)
     if foreign := [Marker(start, end, "foreign") for start, end in announcements(lowered)]:
         markers, found = [], sorted(markers + foreign)

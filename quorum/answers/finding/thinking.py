@@ -22,7 +22,7 @@ _PLAIN_CLOSES = ("[/THINK]", "◁/think▷", "assistantfinal")
 # The channels of gpt-oss, decoded without special tokens: "analysisWe add them.assistantfinalIt is 5."
 _BARE_CHANNEL = re.compile(r"\s{0,4}(?:assistant)?analysis(?=[A-Z])")
 _LEADING_ROLE = re.compile(
-    r"\s{0,8}(?:<\|(?!begin_of_box)[a-z_]{1,20}\|>|<s>|<bos>|(?:assistant|Assistant)\b:?|\s){1,12}"
+    r"\s{0,8}(?:<\|(?!begin_of_box|begin_of_thought|channel\|>analysis)[a-z_]{1,20}\|>|<s>|<bos>|(?:assistant|Assistant)\b:?|\s){1,12}"
 )
 _ROLE_START = re.compile(r"\s*(?:<|[aA]ssistant)")
 # In the chat templates of ChatML, Llama, Gemma, OpenAI's open models, Phi, DeepSeek and Mistral
@@ -65,10 +65,16 @@ _TOOL_OUTPUTS = {  # how they open, and how they close
     "<|start|>python": "<|end|>",
 }
 _TOOL_OUTPUT_START = re.compile("|".join(re.escape(opening) for opening in _TOOL_OUTPUTS if opening[0] == "<"))
-_TOOL_OUTPUT = re.compile("|".join(rf"{re.escape(a)}.*?(?:{re.escape(b)}|\Z)" for a, b in _TOOL_OUTPUTS.items()), re.S)
-_TOOL_CALL = re.compile(r"<(tool_call|code)>.*?(?:</\1>|\Z)", re.DOTALL)
+_TOOL_OUTPUT = re.compile(  # many times faster than with `.*?`
+    "|".join(
+        rf"{re.escape(a)}(?:[^\{b[0]}]++|(?!{re.escape(b)}).)*+(?:{re.escape(b)})?" for a, b in _TOOL_OUTPUTS.items()
+    )
+)
+_TOOL_CALL = re.compile(r"<(tool_call|code)>(?:[^<]++|(?!</\1>).)*+(?:</\1>)?")
+_ANALYSIS = "<|channel|>analysis<|message|>"
+_LAST_OUTPUT = re.compile(r".*<\|start\|>(?:python|functions\.).*?(?:<\|end\|>|\Z)", re.DOTALL)
 _END_OF_TURN = re.compile(r"(?:<[|｜][^<>\s]{1,30}>|^(?:user|tool)$|(?<=>)(?:user|tool)|\s){1,8}\Z", re.MULTILINE)
-_END_OF_TURN_REACH = 100  # characters
+_END_OF_TURN_REACH = 60  # characters
 _TAIL = 4_000  # characters; most solutions after reasoning are shorter
 
 
@@ -107,8 +113,13 @@ def without_calls(text: str) -> tuple[str, bool]:
 
     Such a text also loses its other code, in blocks or as JSON, because models quote it after they have answered.
     """
+    if text.startswith(_ANALYSIS) and (output := _LAST_OUTPUT.match(text)):  # gpt-oss calls tools while it reasons
+        return _ANALYSIS + text[output.end() :], not text[output.end() :].strip()
     if _TOOL_OUTPUT_START.search(text) or "[TOOL_RESULTS]" in text:
-        *turns, reply = map(without_role, _TOOL_OUTPUT.split(text))
+        *turns, last = _TOOL_OUTPUT.split(text)
+        reply = without_role(last)
+        if len(text) > _TAIL and "\\boxed{" in reply and (_last_close(reply, 0) or not opens_thinking(text)):
+            turns = turns[-1:]  # the box overrules earlier turns
         return "\n".join([*map(_words_of_turn, turns), reply]), not reply.strip()
     if "`" not in text or "```output" not in text:  # one character is found many times faster
         return text, False
@@ -119,7 +130,7 @@ def without_calls(text: str) -> tuple[str, bool]:
 
 
 def _words_of_turn(turn: str) -> str:
-    words = _TOOL_CALL.sub("", turn)
+    words = _TOOL_CALL.sub("", without_role(turn))
     end = _END_OF_TURN.search(words, max(0, len(words) - _END_OF_TURN_REACH))
     return words[: end.start()] if end else words
 

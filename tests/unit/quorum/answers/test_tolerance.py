@@ -1,6 +1,7 @@
 """A tolerance changes grades, and never clusters."""
 
 import asyncio
+import re
 
 import pytest
 
@@ -57,6 +58,20 @@ def test_every_reward_takes_it():
 def test_an_invalid_one_is_an_error_and_no_reward_of_zero(tolerance):
     with pytest.raises(InputError, match="invalid tolerance"):
         rewards.correct(["1"], answer=["1"], tolerance=tolerance)
+
+
+@pytest.mark.slow
+def test_a_report_suggests_it_and_keeps_votes_exact():
+    rows = [
+        {"id": str(i), "problem": f"Weigh box {i}.", "expected_answer": "100", "generation": f"The answer is {answer}."}
+        for i in range(4)
+        for answer in (99.5, 100.2, 100.4, 7, 7)
+    ]
+    assert "would add 60.0 points" in str(quorum.report(rows))
+    report = quorum.report(rows, tolerance="1%")
+    assert "Answers within 1%" in str(report)
+    assert re.search(r"Pass@1 +\| +60.0%", str(report))
+    assert re.search(r"Maj1@5 +\| +0.0%", str(report))
 
 
 def test_it_does_not_reward_a_copy():
