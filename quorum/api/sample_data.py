@@ -231,7 +231,7 @@ def grade_samples(
     rows = endings.watch(misfits.watch(rows if run is None else run.last_step(rows)))
     if reading.score is None:
         rows = _noting_step_scores(_without_joint_scores(rows, counts), counts)
-    grade = partial(
+    grade: Callable[..., Graded] = partial(
         grade_rows,
         policy=policy,
         workers=given.get("workers", 1),
