@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from decimal import Context, Decimal, localcontext
 
-MAX_WORK = 14_000  # a unit is about one token or one operation
+MAX_WORK = 11_000  # a unit is about one token or one operation
 
 _WORKING, _SETTLED = Context(prec=100, Emax=80, Emin=-200), Context(prec=85, Emin=0)
 _remaining = ContextVar[int]("remaining")

@@ -19,7 +19,9 @@ from lab.studies.recalculation.record import DATA, NUM_SAMPLES, recorded
 from lab.studies.sample_sets import SETS
 from quorum.answers.extract import without_thinking
 from quorum.answers.policy import Policy
-from quorum.arithmetic.claims import false_calculations
+from quorum.arithmetic.claims import false_calculations, read_claims
+from quorum.arithmetic.slips import SLIPS
+from quorum.arithmetic.work import calculating
 from quorum.reranking.display.tables import Table
 from quorum.reranking.graded import recalculated_problem
 from quorum.reranking.grading.grade import grade_rows
@@ -59,6 +61,14 @@ def harm(rows: Sequence[Row], has_slip: dict[str, bool]) -> Counter[str]:
     return counts
 
 
+def kinds(rows: Sequence[Row]) -> Counter[str]:
+    """The false steps, by the first kind of slip that fits."""
+    found = [claim for row in rows for claim in read_claims(without_thinking(row.generation), row.problem).claims]
+    steps = [step for claim in found for step in claim.steps if not step.is_right]
+    with calculating():
+        return Counter(next((f.__name__ for f in SLIPS if step.value > 0 and f(step)), "none") for step in steps)
+
+
 def with_total(counts: dict[str, Counter[str]]) -> Table:
     total = Counter[str]()
     for one in counts.values():
@@ -75,6 +85,7 @@ def main() -> None:
         "MATH": recorded_rows("math-test"),
     }
     print(with_total({name: slips(rows, has_slip) for name, rows in own.items()}), end="\n\n")
+    print(dict(kinds([row for rows in own.values() for row in rows])), end="\n\n")
     public = (
         (name, [row for row in read_rows([data_file(file)]) if row.sample < NUM_SAMPLES])
         for name, file in PUBLIC.items()
