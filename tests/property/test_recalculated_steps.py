@@ -3,11 +3,14 @@
 import operator
 from fractions import Fraction
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from quorum.arithmetic.claims import false_calculations
 from quorum.arithmetic.recalculation import recalculate
+
+pytestmark = pytest.mark.slow
 
 SIGNS = {"+": operator.add, "-": operator.sub, "*": operator.mul, r"\times": operator.mul, "/": operator.truediv}
 LAYOUTS = "{} = {}", "Total = {}\nTotal = {} pens", r"\[ {} \approx {} \]", "So we get {} = **{}**.", "{}\n= {}"
