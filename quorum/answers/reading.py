@@ -172,8 +172,8 @@ class _Sample:
         statement, solution, is_closed = find_answer(own)
         is_closed = is_closed or own != self.solution
         is_marked = statement is not None and statement.certain
-        has_ended = is_cut_off is False or is_closed or CLOSING_TAG.search(own[-40:]) is not None
-        end = None if has_ended else ending(solution)
+        has_ended = is_cut_off is False or is_closed
+        end = None if has_ended or CLOSING_TAG.search(own[-40:]) else ending(solution)
         if end == "broken":
             return self._in_doubt(self._cut_off(), end)
         if (

@@ -37,7 +37,7 @@ def grade(
         Also False if equivalence cannot be decided. `quorum.answers.grade` distinguishes the two: it returns a
         `Grade`, which is EQUAL, UNEQUAL or UNKNOWN.
     """
-    text, policy = cell_text(candidate), Policy(tolerance=known_cell(tolerance))
+    text, policy = cell_text(candidate), Policy(tolerance=cell_text(tolerance))
     if text is None:
         return False
     question, reference = problem or "", _reference(str(expected))

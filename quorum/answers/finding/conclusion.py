@@ -105,7 +105,7 @@ _EXPRESSION_REACH = 200  # characters before and after a value that may belong t
 _REASON = re.compile(
     r",?\s(?:because|since|while|whereas|as\s(?:there|each|we|it|he|she|they|\d)|given\sthat|weil|denn|porque|parce\sque|car|perch[ée]"
     r"|omdat|ponieważ|потому\sчто|так\sкак)\b|因为|因為|,\s(?:each|compared|with\smost)\b"
-    r"|\s(?:(?:when|if|for|at)\s\$?[a-z]\s?=|(?:in|per|every)\s1\s)(?![^\n]*(?:=|\b(?:is|are)\b))",
+    r"|\s(?:(?:when|if|for|at)\s\$?[a-z]\s?=|(?:in|per|every)\s1\s)(?![^\n]*(?:=|\b(?:is|are|we|gives)\b))",
     re.IGNORECASE,
 )
 # The whole that a value before it is part of: "$15 of her $40", "6 of the 10", "6 von 10", "18 pens in her 3 packs"

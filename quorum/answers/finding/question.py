@@ -12,7 +12,7 @@ NUMBER_WORDS = re.compile(
     r"|(?:hundred|thousand)(?: and)?|half|(?:third|quarter|fourth|fifth)s?)\b[ -]?){1,8}(?<![ -])(?!-)",
     re.IGNORECASE,
 )
-_NUMBER = re.compile(r"(?:(?<![\w)])-)?\d+(?:,\d{3})*(?:[./]\d+)?")
+_NUMBER = re.compile(r"(?:(?<![\w)])-)?(?<![A-Z])\d+(?:,\d{3})*(?:[./]\d+)?")
 _QUESTION = re.compile(r"[^:]{1,30}:[\s*]*([A-Z][a-z]* [^?=\n]{1,600})(?:\?|\.?\s*\Z|\.\s+(?:A|Answer|Solution):)")
 _LABEL = re.compile(r"(?:Q|Question|Problem|Exercise|Human|User)(?: \d+)?\**:")  # a quick first test
 _HAS_ANSWERED = re.compile(r"(?:\d[a-z ]*|know|sure|idea)\.\Z")
