@@ -15,6 +15,7 @@ from quorum.reranking.estimators.estimates import estimate
 from quorum.reranking.estimators.intervals import Comparison, compare
 from quorum.reranking.grading.grade import grade_rows
 from quorum.samples import Row, read_rows
+from quorum.samples.steps import step_of
 from quorum.training.run_folder import RunFolder
 
 CHANCE = 0.5
@@ -47,7 +48,7 @@ def conclusion(folder: RunFolder) -> str:
     lines = [f"{ranking}, on held-out problems."]
     if all(row.expected_answer is not None for row in rows):
         num_problems = (card.figures or {})["num_held_out"]
-        gain = _gain(rows, num_problems)
+        gain = _gain(_of_last_steps(rows), num_problems)
         lines.append(
             f"Weighted vote against majority vote: {points(gain.difference)} points (95% interval {points(gain.low)} "
             f"to {points(gain.high)}) on {counted(num_problems, 'held-out problem')}"
@@ -57,6 +58,12 @@ def conclusion(folder: RunFolder) -> str:
         lines.append("These problems also chose the checkpoint, so new ones may gain less.")
     (generator, _), *_ = Counter(row.model or "GENERATOR" for row in rows).most_common(1)
     return "\n".join([*lines, SERVE.format(shlex.quote(generator), model)])
+
+
+def _of_last_steps(rows: Sequence[Row]) -> list[Row]:
+    """An evaluator learns from all steps of a training run, but only each problem's last one votes."""
+    last = {row.id: step_of(row) for row in sorted(rows, key=lambda row: step_of(row) or 0)}
+    return [row for row in rows if step_of(row) == last[row.id]]
 
 
 def _gain(rows: Sequence[Row], num_problems: int) -> Comparison:
