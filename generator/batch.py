@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol, cast
 
 from quorum.answers import as_asked
+from quorum.answers.policy import Policy
 from quorum.errors import QuorumError, Unavailable
 from quorum.generator.methods.independent import INDEPENDENT
 from quorum.generator.methods.method import Method, Task
@@ -62,6 +63,7 @@ class SamplingPlan:
         stop: ends the sampling of a problem before `num_samples`. Samples are then drawn a few at a time.
         method, num_rounds: with several rounds, each has `num_samples`; see `quorum.generator.rounds`.
         critic: for a method that needs critiques.
+        policy: for the grades in the rows.
     """
 
     num_samples: int
@@ -75,6 +77,7 @@ class SamplingPlan:
     method: Method = INDEPENDENT
     num_rounds: int = 1
     critic: Evaluator | None = None
+    policy: Policy = Policy()
 
     @property
     def rows_per_problem(self) -> int:
@@ -293,9 +296,11 @@ class SampleBatch:
             provenance["prompt"] = prompt.label(is_chat=completion.is_chat)
         if plan.stop is not None:
             provenance["stop"] = f"{plan.stop}, at most {plan.num_samples}"
+        if plan.policy.tolerance is not None:
+            provenance["tolerance"] = plan.policy.tolerance
         if plan.num_rounds > 1:
             provenance |= {"round": sample // plan.num_samples, "parents": list(task.parents)}
         if plan.num_rounds > 1 or completion.turns:
             provenance["num_prompt_tokens"] = completion.num_prompt_tokens + completion.num_reread_tokens
         fields = {**kept_fields(problem, plan.keep_fields), **provenance, **completion.provenance}
-        return sample_row(problem, completion, prompt.solutions, sample=sample, fields=fields)
+        return sample_row(problem, completion, prompt.solutions, sample=sample, fields=fields, policy=plan.policy)

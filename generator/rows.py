@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from quorum.answers import is_correct
+from quorum.answers.policy import Policy
 from quorum.models import Completion
 from quorum.problems import ProblemRow
 from quorum.programs.solutions import LANGUAGE, is_program, read_solution
@@ -21,6 +22,7 @@ def sample_row(
     *,
     sample: int,
     fields: Mapping[str, Any],
+    policy: Policy,
 ) -> Row:
     row = {
         "id": problem.id,
@@ -31,14 +33,14 @@ def sample_row(
         "num_generated_tokens": completion.num_tokens,
         "finish_reason": completion.finish_reason,
         **fields,
-        **_answer(problem, completion, solutions),
+        **_answer(problem, completion, solutions, policy),
         **{name: value for name in OPTIONAL_FIELDS if (value := getattr(completion, name)) is not None},
         **({"turns": list(completion.turns)} if completion.turns else {}),
     }
     return Row.model_validate(row)
 
 
-def _answer(problem: ProblemRow, completion: Completion, solutions: Solutions | None) -> dict[str, Any]:
+def _answer(problem: ProblemRow, completion: Completion, solutions: Solutions | None, policy: Policy) -> dict[str, Any]:
     """The answer and its grade, and the language of a program. Code with unit tests only runs on request."""
     if problem.tests:
         return {"language": "python"}
@@ -52,7 +54,9 @@ def _answer(problem: ProblemRow, completion: Completion, solutions: Solutions | 
         reasoning=completion.reasoning,
         as_written=True,
     ).answer
-    correct = None if expected is None else is_correct(answer, problem=problem.problem, expected=expected)
+    correct = (
+        None if expected is None else is_correct(answer, problem=problem.problem, expected=expected, policy=policy)
+    )
     runs = solutions == "programs" or (solutions is None and is_program(completion.text))
     language = {"language": LANGUAGE} if runs and completion.finish_reason != "error" else {}
     return {"predicted_answer": answer, "symbolic_correct": correct, **language}

@@ -111,6 +111,7 @@ def _settings(problems: Sequence[ProblemRow], plan: SamplingPlan) -> dict[str, A
         "text_prompt": plan.prompt.label(is_chat=False),
         "keep_fields": plan.keep_fields,
         "problems_per_call": plan.problems_per_batch,  # other batches may round differently and change a token
+        **({} if plan.policy.tolerance is None else {"tolerance": plan.policy.tolerance}),
         **({} if plan.stop is None else {"stop": str(plan.stop)}),
         **({} if plan.num_rounds == 1 else {"method": plan.method.name, "rounds": plan.num_rounds}),
     }

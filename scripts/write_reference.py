@@ -37,6 +37,7 @@ PLACE = re.compile(r"(<!-- generated: ([\w.]+) -->\n).*?(<!-- end of generated -
 COMBINED = (
     ("method", "aggregate"),
     ("method", "refine"),
+    ("method", "cascade"),
     ("stop", "race"),
     ("stop", "lossless"),
     ("stop", "anytime:0.05"),

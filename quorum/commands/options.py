@@ -147,12 +147,7 @@ def add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="D",
         help="round numbers to D digits before comparing (default: compare exactly)",
     )
-    group.add_argument(
-        "--tolerance",
-        metavar="T",
-        help="accept numbers this close to the expected answer: relative, as 2%%, or absolute, as 0.01; votes stay "
-        "exact (default: none)",
-    )
+    add_tolerance_argument(group)
     group.add_argument(
         "--unfinished-reasoning",
         choices=("skip", "read"),
@@ -259,6 +254,15 @@ def add_estimate_arguments(
 def read_options(args: argparse.Namespace) -> ReadOptions:
     """The values of `add_read_arguments`."""
     return with_options(ReadOptions, vars(args))
+
+
+def add_tolerance_argument(group: argparse._ActionsContainer) -> None:
+    group.add_argument(
+        "--tolerance",
+        metavar="T",
+        help="accept numbers this close to the expected answer: relative, as 2%%, or absolute, as 0.01; votes stay "
+        "exact (default: none)",
+    )
 
 
 def policy(args: argparse.Namespace) -> Policy:

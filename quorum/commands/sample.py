@@ -16,6 +16,7 @@ from quorum.commands.model_options import add_generator_argument, add_sampling_a
 from quorum.commands.options import (
     add_bulk_arguments,
     add_limit_argument,
+    add_tolerance_argument,
     chunk,
     chunk_output,
     opened_backend,
@@ -69,10 +70,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="RULE",
         help="stop early on problems with a clear majority: lossless, anytime:0.05 or budget:0.05 (default: never)",
     )
+    add_tolerance_argument(parser)
     add_bulk_arguments(parser)
 
 
 def run(args: argparse.Namespace) -> int:
+    from quorum.answers.policy import Policy
     from quorum.generator.batch import SamplingPlan
     from quorum.generator.methods import find_method
     from quorum.generator.sampling import sample_file
@@ -114,6 +117,7 @@ def run(args: argparse.Namespace) -> int:
         stop=_stop(args),
         method=method,
         num_rounds=num_rounds,
+        policy=Policy(tolerance=args.tolerance),
     )
     settings: dict[str, Any] = {
         "model_files": model_digest(args.generator, "generator"),

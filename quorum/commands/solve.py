@@ -5,7 +5,7 @@ import json
 import os
 import sys
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from functools import partial
 from itertools import islice
 from pathlib import Path
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, output_file
 from quorum.commands.model_options import add_solving_arguments, setting_overrides
-from quorum.commands.options import positive
+from quorum.commands.options import add_tolerance_argument, positive
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.reranking.display.numbers import counted
 from quorum.solving.options import DEFAULTS, NONE
@@ -47,6 +47,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--overwrite", action="store_true", help="start over (default: resume an interrupted run with --input and -o)"
     )
+    add_tolerance_argument(parser)
     add_solving_arguments(parser)
 
 
@@ -67,6 +68,8 @@ def run(args: argparse.Namespace) -> int:
         check_not_read([args.input], args.output)
     args.json = args.json or (args.output is not None and names_format(args.output) and not _began_as_text(args))
     solver = Solver.from_dict(vars(args) if args.config is None else _configured(args))
+    if args.tolerance is not None:
+        solver = replace(solver, policy=replace(solver.policy, tolerance=args.tolerance))
     failures: list[str] = []
     if args.input is None:
         _write(_one(args, solver), args.output)
@@ -186,6 +189,7 @@ def _many(
         print(inert(note), file=sys.stderr)
     num_graded = len(verdicts) - verdicts.count(None)
     graded = f", {verdicts.count(True):,} of {num_graded:,} answers correct" if num_graded else ""
+    graded += f" within {solver.policy.tolerance}" if graded and solver.policy.tolerance else ""
     failed = f", {len(failures):,} failed" if failures else ""
     failed += f", the evaluator failed on {len(unscored):,}" if unscored else ""
     retry = ". To retry only those that failed, run the same command again." if failed and shards else ""
@@ -228,7 +232,7 @@ def _answer(solver: "Solver", row: "ProblemRow", *, as_json: bool, shards: "Shar
             inert(f"warning: {row.id}: {' '.join(n for n in solution.notes if n not in solver.notes)}"), file=sys.stderr
         )
     is_correct = _is_correct(row, solution, solver)
-    line = _record(row, solution, is_correct) if as_json else _line(row, solution, is_correct)
+    line = _record(row, solution, is_correct, solver) if as_json else _line(row, solution, is_correct)
     if shards is not None and not solved.unscored:
         shards.write(shard, [json.dumps([line, is_correct])])
     return line, is_correct, bool(solved.unscored)
@@ -264,11 +268,13 @@ def _is_correct(row: "ProblemRow", solution: "Solution", solver: "Solver") -> bo
     return is_correct(answer, problem=row.problem, expected=row.expected_answer, policy=solver.policy)
 
 
-def _record(row: "ProblemRow", solution: "Solution", is_correct: bool | None) -> str:
+def _record(row: "ProblemRow", solution: "Solution", is_correct: bool | None, solver: "Solver") -> str:
     """The problem and its solution as JSON. What people look at first are the first columns of a table."""
     fields = {"id": row.id, "problem": row.problem, "answer": solution.answer, "correct": is_correct}
     if row.expected_answer is not None:
         fields["expected_answer"] = row.expected_answer
+    if solver.policy.tolerance is not None:
+        fields["tolerance"] = str(solver.policy.tolerance)
     return json.dumps({**fields, **solution.as_dict()}, ensure_ascii=False)
 
 
