@@ -7,7 +7,8 @@ program that has run there within its limits is followed again with fractions. F
 import ast
 import math
 import operator
-from collections.abc import Callable, Collection, Sequence
+import re
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from decimal import Context, Decimal
 from fractions import Fraction
@@ -91,6 +92,8 @@ _PHRASES = {  # by function and number of arguments; others are shown as in log(
     ("comb", 2): "the ways to choose {1} of {0}",
 }
 _ROUNDINGS = ("round", "ceil", "floor", "int", "float")
+# The interpreter reads only ASCII, and a model may name its steps in the language of the question.
+_OTHER_LETTER, _ESCAPED = re.compile(r"[^\W\d\x00-\x7f]"), re.compile(r"U[0-9a-f]{6}")
 
 
 def worked_solution(program: str, given: Collection[str] = ()) -> WorkedSolution | None:
@@ -107,11 +110,13 @@ def worked_solution(program: str, given: Collection[str] = ()) -> WorkedSolution
     All marbles: 4 + 8 = 12
     Answer: 4 ÷ 12 = 1/3 ≈ 0.333333333
     """
+    letters = {f"U{ord(letter):06x}": letter for letter in _OTHER_LETTER.findall(program)}
+    program = program.translate({ord(letter): escaped for escaped, letter in letters.items()})
     if execute(program).answer is None:
         return None
     statements = [node for step in split(program) for node in parse(step) if not isinstance(node, ast.Import)]
     literals = [node.value for one in statements for node in ast.walk(one) if isinstance(node, ast.Constant)]
-    sheet = _Worksheet(given, MAX_PLAIN_FRACTION if float in map(type, literals) else MAX_FRACTION)
+    sheet = _Worksheet(given, MAX_PLAIN_FRACTION if float in map(type, literals) else MAX_FRACTION, letters)
     try:
         lines = [sheet.add(statement) for statement in statements]
     except (Stopped, OutOfSteps, ArithmeticError, LookupError, TypeError, ValueError):
@@ -125,7 +130,8 @@ def worked_solution(program: str, given: Collection[str] = ()) -> WorkedSolution
 class _Worksheet:
     """The values of a program's steps so far."""
 
-    def __init__(self, given: Collection[str], max_fraction: int) -> None:
+    def __init__(self, given: Collection[str], max_fraction: int, letters: Mapping[str, str]) -> None:
+        self._letters = letters
         self._given, self._max_fraction, self._machine = given, max_fraction, Machine()
         self.variables: dict[str, _Term] = {}
 
@@ -139,6 +145,7 @@ class _Worksheet:
             case _:
                 raise Stopped("not an assignment")
         result = self.variables[name] = replace(self._number(term.value), is_computed=term.is_computed)
+        name = _ESCAPED.sub(lambda found: self._letters.get(found[0], found[0]), name)
         line = f"{name.replace('_', ' ').strip().capitalize()}: {term.text}"
         if term.text != result.text:
             line += f" {'=' if Fraction(result.text) == term.value else '≈'} {result.text}"

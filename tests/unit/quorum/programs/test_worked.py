@@ -104,3 +104,11 @@ def _combined(parts):
 def test_no_expression_raises(expression):
     worked = worked_solution(f"step = {expression}\nanswer = 6 * 7")
     assert worked is None or worked.answer == "42"
+
+
+@pytest.mark.parametrize(
+    ("name", "shown"), [("größe", "Größe"), ("élèves", "Élèves"), ("цена", "Цена"), ("总数", "总数")]
+)
+def test_steps_keep_names_in_other_languages(name, shown):
+    assert worked_solution(f"{name} = 4 + 8\nanswer = {name} * 2").text == f"{shown}: 4 + 8 = 12\nAnswer: 12 × 2 = 24"
+    assert worked_solution(f"{name} = 4 + 8\nanswer = {name}² * 2") is None
