@@ -70,9 +70,9 @@ def rerank_file(
     options = validate_options(options, (row for row, _ in first))
     if not is_all or options.evaluator is not None:  # a model takes long even for few rows
         options = options if overwrite else _resumed(options, output)
-        all_settings = {**settings, **asdict(replace(options, evaluator=None, calibrations=None))}
+        all_settings = {**settings, **_as_settings(options)}
         all_settings["reranker"] = None if options.reranker is None else options.reranker.as_record()
-        defaults = {**asdict(RerankOptions()), "options": asdict(ReadOptions())}
+        defaults = {**_as_settings(RerankOptions()), "options": asdict(ReadOptions())}
         if not overwrite and (finished := _finished(output, all_settings)) is not None:
             say(f"{output}: already complete. Use --overwrite to ask the evaluator again.")
             return finished
@@ -97,6 +97,14 @@ def rerank_file(
         check_outcome(options, summary)
         write_table(selected, lines, name=output)
     return replace(summary, counts=counts)
+
+
+def _as_settings(options: RerankOptions) -> dict[str, Any]:
+    """Runs of versions without a tolerance must keep their settings, or their calls would be paid again."""
+    settings = asdict(replace(options, evaluator=None, calibrations=None))
+    if options.policy.tolerance is None:
+        del settings["policy"]["tolerance"]
+    return settings
 
 
 def _finished(output: Path, settings: Mapping[str, Any]) -> RerankSummary | None:

@@ -178,6 +178,15 @@ def test_an_unfinished_run_of_an_older_version_resumes(tmp_path: Path) -> None:
     assert output.read_bytes() == in_memory(path)
 
 
+def test_a_run_of_a_version_without_tolerances_resumes(tmp_path: Path) -> None:
+    path, output = write(tmp_path / "rows.jsonl"), tmp_path / "out.jsonl"
+    with pytest.raises(Interrupted):
+        in_buckets(path, output, backend=interrupted)
+    assert "tolerance" not in json.loads((tmp_path / "out.jsonl.part" / "manifest.json").read_text())["policy"]
+    in_buckets(path, output)
+    assert output.read_bytes() == in_memory(path)
+
+
 def test_buckets_are_on_disk_before_the_record_is_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     synced, sync, replace = set[int](), os.fsync, os.replace
     checked: list[Path] = []
