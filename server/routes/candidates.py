@@ -248,7 +248,7 @@ class RewardRequest(Body):
     prompts: Annotated[list[Text], Field(max_length=MAX_CANDIDATES)] | None = Field(
         None, description="The prompt of each query. Needed unless queries use the generator's own prompt format."
     )
-    labels: Any = Field(None, description="Ignored.")
+    labels: list[Any] | None = Field(None, description="Ignored.")
 
     @model_validator(mode="after")
     def _check(self) -> Self:
