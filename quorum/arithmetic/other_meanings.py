@@ -9,7 +9,7 @@ from typing import NamedTuple
 from quorum.arithmetic.expressions import is_single, operands, operations
 from quorum.arithmetic.numerals import MAX_CHARS, digits, given_values
 from quorum.arithmetic.other_values import with_one_change, with_other_brackets
-from quorum.arithmetic.slips import has_wrong_digit, is_close, is_slip, loses_place
+from quorum.arithmetic.slips import has_wrong_digit, is_close, is_slip, loses_place, miscarries
 from quorum.arithmetic.steps import Claim, Step
 from quorum.arithmetic.work import spend
 
@@ -83,7 +83,7 @@ def _skips_step(suspect: Suspect, step: Step) -> bool:
     """Whether a number of the question leads from the value to the result. A close result may do so by chance."""
     given, old, new = given_values(suspect.problem) - {0, 1}, step.value, step.result.value
     spend(len(given) // 2)
-    if is_close(step):
+    if is_close(step) or miscarries(step):
         given -= {numeral.value for numeral in operands(step.expression)}
     allowed = step.result.unit / 2 if len(digits(new)) > 3 and not is_close(step) else 0
     others = (other for x in given for other in (old * x, old / x, *((old + x, old - x) if x > 1 else ())))

@@ -39,13 +39,20 @@ def loses_carry(step: Step) -> bool:
     return is_sum and abs(step.result.value - step.value) < MAX_SUM_ERROR * step.value
 
 
+def miscarries(step: Step) -> bool:
+    """A product of two whole numbers is off by one or two tens: `16 * 6 = 106`."""
+    factors, error = operands(step.expression), abs(step.result.value - step.value)
+    is_product = [one.name for one in operations(step.expression)] == ["times"] and not any(f.decimals for f in factors)
+    return is_product and error in (10, 20) and error < step.value / 2
+
+
 def is_guessed(step: Step) -> bool:
     """Nobody can do it in their head, and only the magnitude is right: `1.015^24 = 1.1608`."""
     is_hard = len(digits(step.value)) > 5 or (len(operands(step.expression)) > 3 and step.result.decimals > 0)
     return is_hard and len(digits(step.result.value)) > 2 and step.value / 2 < step.result.value < step.value * 2
 
 
-SLIPS = is_close, has_wrong_digit, loses_place, loses_carry, is_guessed
+SLIPS = is_close, has_wrong_digit, loses_place, loses_carry, miscarries, is_guessed
 
 
 def is_slip(step: Step) -> bool:

@@ -30,6 +30,12 @@ def test_each_kind_of_slip_is_corrected(fits):
     assert [is_right for *_, is_right in claims(recalculate(text, answer)[0])] == [True]
 
 
+@pytest.mark.parametrize(("a", "b", "written"), [(16, 6, 116), (21, 4, 104), (20, 3, 80), (13, 8, 94)])
+def test_a_wrong_carry_in_a_small_product_is_corrected(a, b, written):
+    text, _ = recalculate(f"{a} * {b} = {written}", str(written), f"How many pens are in {a} boxes of {b}?")
+    assert text == f"{a} * {b} = {a * b}"
+
+
 def test_an_error_that_is_no_slip_is_marked_but_stays():
     assert claims("17 * 23 = 958") == [(0, 13, False)]
     assert recalculate("17 * 23 = 958", "958")[1] == ()
