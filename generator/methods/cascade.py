@@ -12,8 +12,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from quorum.generator.methods.method import Method
-from quorum.models import SamplingParams
-from quorum.models.prompts import NEXT_PROBLEM, SolutionPrompt
+from quorum.models import Sampler, SamplingParams
+from quorum.models.capabilities import program_writer
+from quorum.models.prompts import NEXT_PROBLEM, TRAINED_PROMPT, SolutionPrompt
 from quorum.problems.templates import PROMPTS
 from quorum.programs.solutions import program_in
 from quorum.programs.worked import WorkedSolution, worked_solution
@@ -50,13 +51,16 @@ _EXAMPLES = (  # some chat templates have no system message, so the instruction 
         "full_price = 1084.50 / (1 - 0.35)\nanswer = round(full_price - 1084.50, 2)",
     ),
 )
+FEW_SHOT_PROMPT = SolutionPrompt(chat=PROMPTS["problem"], examples=_EXAMPLES, solutions="programs")
 
 
-def program_prompt(prompt: SolutionPrompt) -> SolutionPrompt:
-    """The prompt for programs. A generator that writes them anyway keeps its own."""
+def program_source(generator: Sampler, prompt: SolutionPrompt) -> tuple[Sampler, SolutionPrompt]:
+    """The model that writes the programs, and its prompt. Only one that has not learned them needs examples."""
     if prompt.solutions == "programs":
-        return prompt
-    return SolutionPrompt(chat=PROMPTS["problem"], system=prompt.system, examples=_EXAMPLES, solutions="programs")
+        return generator, prompt
+    if (trained := program_writer(generator)) is not None:
+        return trained, replace(TRAINED_PROMPT, system=prompt.system, solutions="programs")
+    return generator, replace(FEW_SHOT_PROMPT, system=prompt.system)
 
 
 def program_params(params: SamplingParams, *, reasons: bool) -> SamplingParams:

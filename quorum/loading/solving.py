@@ -73,7 +73,7 @@ def load_models(
         precision = load.precision_for(generator, options.precision)
         generator = load.load_generator(generator, device=options.device, precision=precision, chat=options.chat)
         if find_method(options.method, None)[0].tries_programs and hasattr(generator, "keeps_cache"):
-            generator.keeps_cache = True  # or solutions in words would overwrite the cached examples
+            generator.keeps_cache = True  # or solutions in words would overwrite the caches of the programs
     if isinstance(named, str):
         precision = load.precision_for(named, options.precision)
         named = load.load_evaluator(named, device=options.device, precision=precision, generator=generator)

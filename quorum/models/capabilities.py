@@ -128,6 +128,11 @@ def draws_in_tasks(sampler: object) -> "DrawsInTasks | None":
     return cast("DrawsInTasks", sampler) if hasattr(sampler, "draw") and getattr(sampler, "has_slots", False) else None
 
 
+def program_writer(sampler: object) -> Sampler | None:
+    """The generator's variant that was trained to answer `TRAINED_PROMPT` with a short program, if it has one."""
+    return getattr(sampler, "program_writer", None)
+
+
 def is_up(sampler: object) -> bool:
     """Whether a generator's server can be reached now. A generator without a server always can."""
     return bool(sampler.is_up()) if hasattr(sampler, "is_up") else True

@@ -7,7 +7,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 
@@ -15,14 +15,14 @@ import xllamacpp
 
 from quorum.errors import InputError, QuorumError
 from quorum.installation import pip_command
-from quorum.models.llama_cpp.client import CHARACTERS_PER_TOKEN, LlamaClient
-from quorum.models.llama_cpp.model_file import ADAPTER, NAME, model_file
+from quorum.models.llama_cpp.client import CHARACTERS_PER_TOKEN, LlamaClient, lora_field, turns_of
+from quorum.models.llama_cpp.model_file import ADAPTER, NAME, PROGRAM_ADAPTER, model_file
 from quorum.models.llama_cpp.processor import check_processor, speed_advice
 from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
 from quorum.models.llama_cpp.slot_pool import transcript
 from quorum.models.memory import GIB, available_bytes
 from quorum.models.openai_engine import OpenAIEngine
-from quorum.models.protocols import Completion, ErrorReply, ReplyScore, Request, SamplingParams
+from quorum.models.protocols import Completion, ErrorReply, ReplyScore, Request, Sampler, SamplingParams
 from quorum.models.remote.dialects import Dialect
 from quorum.models.remote.draw import ServerDraw, Shared
 from quorum.models.remote.event_loop import run
@@ -40,6 +40,7 @@ OWN_FIELDS = frozenset(("id_slot", "lora"))
 OWN_FIELDS_REFUSED = "the local model sets `id_slot` and `lora` itself. Remove them."
 CUDA_INDEX = "https://xorbitsai.github.io/xllamacpp/whl/cu128"
 REQUIREMENT = "xllamacpp>=2026.10.11549,<2026.11"  # as in pyproject.toml
+VERDICTS, PROGRAMS = range(2)  # the positions of the adapters
 _starting = threading.Lock()
 
 
@@ -56,24 +57,27 @@ class LlamaEngine(OpenAIEngine):
 
     reasons = False  # unless a request asks for it
     calls_tools = False  # llama.cpp cannot parse the calls of this chat template
+    _adapter: int | None = None
 
     def __init__(self, *, chat: bool | None = None) -> None:
         server = running_server()
         super().__init__(server.url, api_key=server.api_key, chat=chat is not False, concurrency=NUM_SLOTS)
-        self._client, self._is_chat = LlamaClient(server, adapter=0), chat is not False
+        self._client, self._is_chat = LlamaClient(server, adapter=VERDICTS), chat is not False
         self.keeps_cache = False
 
     @property
     def name(self) -> str:
         return NAME
 
+    @cached_property
+    def program_writer(self) -> Sampler | None:
+        """See `capabilities.program_writer`."""
+        return _ProgramWriter() if len(_server().adapters) > PROGRAMS else None
+
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         running_server()
         if self.keeps_cache and self._is_chat and len(requests) == 1:
-            (request,) = requests
-            chat = {**params.extra_body, "messages": request.api_messages or request.chat_messages}
-            num_at_once = min(len(request.seeds), request.slots.size if request.slots else NUM_SLOTS)
-            run(self._client.prefill(chat, num_at_once))
+            run(self._client.prefill(requests[0], params, adapter=self._adapter))
         return super().sample(requests, params)
 
     def is_up(self) -> bool:
@@ -83,7 +87,8 @@ class LlamaEngine(OpenAIEngine):
     def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
         if OWN_FIELDS & params.extra_body.keys():
             raise InputError(OWN_FIELDS_REFUSED)
-        return _BudgetedDraw(self._shared, request, sample, params, self._client if self.keeps_cache else None)
+        keeper = self._client if self.keeps_cache else None
+        return _BudgetedDraw(self._shared, request, sample, params, keeper=keeper, adapter=self._adapter)
 
     async def _forward_to(
         self, server: ModelServer, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]
@@ -106,26 +111,46 @@ class LlamaEngine(OpenAIEngine):
         return run(self._client.reply_logprobs(message, replies, labels))
 
 
+class _ProgramWriter(LlamaEngine):
+    """The local model with the adapter that writes short programs. It was trained without the chat template."""
+
+    _adapter = PROGRAMS
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.keeps_cache = True
+
+    def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
+        return super().sample([replace(request, is_raw=True) for request in requests], params)
+
+
 class _BudgetedDraw(ServerDraw):
     """A sample that starts once the cache has room for its whole length. A `keeper` saves it for its verdict."""
 
     def __init__(
-        self, shared: Shared, request: Request, sample: int, params: SamplingParams, keeper: LlamaClient | None
+        self,
+        shared: Shared,
+        request: Request,
+        sample: int,
+        params: SamplingParams,
+        *,
+        keeper: LlamaClient | None,
+        adapter: int | None,
     ) -> None:
         super().__init__(shared, request, sample, params)
-        self._keeper = keeper
+        self._keeper, self._adapter = keeper, adapter
 
     async def _send(self, server: ModelServer) -> tuple[Reply, Dialect]:
         await _restarted()
-        request, params = self._request, self._params
-        messages = request.api_messages or request.chat_messages
-        turns = [request.prompt] if request.is_raw else [message.get("content") for message in messages]
-        prompt = request.prompt if request.is_raw else json.dumps(messages)
-        async with _server().budget.reserved(_room(prompt, await server.token_limit(params) or sys.maxsize)):
+        request, params, turns = self._request, self._params, turns_of(self._request)
+        prompt = request.prompt if request.is_raw else json.dumps(request.api_messages or request.chat_messages)
+        room = _room(prompt, await server.token_limit(params) or sys.maxsize)
+        async with _server().budget.reserved(room, self._adapter):
             if self._keeper is None:
                 return await super()._send(server)
-            async with _server().slots.taken(transcript(turns)) as slot:
-                self._params = replace(params, extra_body={**params.extra_body, "n": 1, "id_slot": slot.number})
+            async with _server().slots_for(self._adapter).taken(transcript(turns)) as slot:
+                own = {"n": 1, "id_slot": slot.number, **lora_field(self._adapter)}
+                self._params = replace(params, extra_body={**params.extra_body, **own})
                 reply, dialect = await super()._send(server)
                 slot.text = transcript([*turns, reply.text])
                 if len(turns) == 1 and not request.is_raw:  # a verdict reads no other turns
@@ -177,7 +202,8 @@ def running_server() -> LlamaServer:
 def _server() -> LlamaServer:
     path = prepare()
     say(device_note())
-    return LlamaServer(path, context=_context_for(path.stat().st_size), adapters=[ADAPTER])
+    adapters = [ADAPTER, PROGRAM_ADAPTER] if Path(PROGRAM_ADAPTER).exists() else [ADAPTER]
+    return LlamaServer(path, context=_context_for(path.stat().st_size), adapters=adapters)
 
 
 def _context_for(model_bytes: int) -> int:

@@ -44,14 +44,11 @@ class ProgramStage:
         first_sample: int,
         on_text: Callable[[int, str], None] | None = None,
     ) -> None:
-        self._model, self._question, self._first, self._start_s = (
-            sampler.name,
-            problem.text,
-            first_sample,
-            perf_counter(),
-        )
+        self._model, self._question = sampler.name, problem.text
+        self._first, self._start_s = first_sample, perf_counter()
+        sampler, prompt = cascade.program_source(sampler, prompt)
         seeds = [sample_seed(seed, problem.id, i) for i in range(first_sample + cascade.MAX_PROGRAMS)]
-        request = replace(cascade.program_prompt(prompt).request(problem.text, seeds), on_text=on_text)
+        request = replace(prompt.request(problem.text, seeds), on_text=on_text)
         params = cascade.program_params(params, reasons=getattr(sampler, "reasons", False))
         self._sampling = Sampling(sampler, request, params, self._read, {})
         self._solutions: dict[int, str] = {}

@@ -20,6 +20,7 @@ from safetensors.numpy import save_file
 from tokenizers import Tokenizer
 
 import quorum
+from lab.studies.gguf_adapters import write_lora
 from lab.studies.local_verifier.adapters import write_adapter
 from quorum.evaluator.local import VERDICT
 from quorum.models import llama_engine
@@ -86,8 +87,8 @@ def command(name, *arguments, change="pass"):
     return [*program(change), name, "--generator", "local", "--max-tokens", "24", *map(str, arguments)]
 
 
-def install_random_adapter(folder):
-    """An adapter of the small model's shape, for every process that has the folder on its path."""
+def install_random_adapters(folder):
+    """Adapters of the small model's shape, for every process that has the folder on its path."""
     folder.mkdir()
     tokens = Tokenizer.from_file(str(MODEL / "tokenizer.json")).encode(VERDICT.lstrip()).ids
     config = {"base_model_name_or_path": str(MODEL), "lora_alpha": 8, "alora_invocation_tokens": tokens}
@@ -96,7 +97,11 @@ def install_random_adapter(folder):
     factors = {f"{layer}.lora_A.weight": weight, f"{layer}.lora_B.weight": weight.T.copy()}
     save_file(factors, folder / "adapter_model.safetensors")
     path = write_adapter(folder, folder / "verdict.gguf")
-    (folder / "sitecustomize.py").write_text(f"import {model_file.__name__} as m; m.ADAPTER = {str(path)!r}")
+    programs = write_lora(
+        factors, folder / "programs.gguf", config=json.loads((MODEL / "config.json").read_bytes()), alpha=8
+    )
+    change = f"m.ADAPTER, m.PROGRAM_ADAPTER = {str(path)!r}, {str(programs)!r}"
+    (folder / "sitecustomize.py").write_text(f"import {model_file.__name__} as m; {change}")
 
 
 def run(arguments, env):
@@ -108,7 +113,7 @@ def first_run(hub, tmp_path_factory):
     """The cache and the output of a first question, after a download that was killed."""
     cache = tmp_path_factory.mktemp("cache")
     hashes = {name: hashlib.sha256(content).hexdigest() for name, content in hub.files.items()}
-    install_random_adapter(cache.with_suffix(".site"))
+    install_random_adapters(cache.with_suffix(".site"))
     solve = command("solve", QUESTION, "--json", change=f"import {model_file.__name__} as m; m.FILES.update({hashes})")
     with subprocess.Popen(solve, env=environment(cache, hub)) as killed:
         wait_until(lambda: any(part.stat().st_size > 10**8 for part in cache.rglob(f"{WEIGHTS}*.part")))
@@ -175,6 +180,14 @@ def test_no_third_sample_starts_if_two_agree(offline, more):
     done = run(command("solve", QUESTION, "--json", "--extra-body", grammar, *more.split(), change=all_pass), offline)
     usage = json.loads(done.stdout)["usage"]
     assert (usage["num_samples"], usage["num_cancelled"]) == (2, 0)
+
+
+def test_with_an_adapter_the_cascade_needs_no_examples(offline):
+    grammar = json.dumps({"grammar": 'root ::= " answer = 2 + 3"'})
+    done = run(command("solve", QUESTION, "--json", "--method", "cascade", "--extra-body", grammar), offline)
+    solved = json.loads(done.stdout)
+    assert (solved["stage"], solved["solution"]) == ("programs", "Answer: 2 + 3 = 5")
+    assert solved["usage"]["prompt_tokens"] < 20
 
 
 def test_a_terminal_shows_the_text_before_a_sample_ends(offline):

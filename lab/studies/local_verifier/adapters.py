@@ -12,11 +12,10 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-import gguf
-import numpy as np
 from safetensors.numpy import load_file
 from transformers import AutoConfig
 
+from lab.studies.gguf_adapters import write_lora
 from lab.studies.local_verifier.record import (
     SETS,
     Verdict,
@@ -29,7 +28,6 @@ from lab.studies.local_verifier.record import (
 from lab.studies.local_verifier.training_set import validation_rows
 from quorum.evaluator.local import verdict_logits
 from quorum.models.llama_cpp.client import LlamaClient
-from quorum.models.llama_cpp.convert import tensor_names, with_paired_rows
 from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.llama_engine import CONTEXTS, prepare
 from quorum.models.model_folder import ADAPTERS
@@ -40,25 +38,10 @@ def write_adapter(folder: Path, path: Path) -> Path:
     """Convert activated LoRA from PEFT's format to GGUF."""
     lora = json.loads((folder / "adapter_config.json").read_bytes())
     config = AutoConfig.from_pretrained(lora["base_model_name_or_path"]).to_dict()
-    writer, names = gguf.GGUFWriter(path, config["model_type"]), tensor_names(config)
-    writer.add_type(gguf.GGUFType.ADAPTER)
-    writer.add_string(gguf.Keys.Adapter.TYPE, "lora")
-    writer.add_float32(gguf.Keys.Adapter.LORA_ALPHA, lora["lora_alpha"])
-    writer.add_key_value(
-        gguf.Keys.Adapter.ALORA_INVOCATION_TOKENS,
-        lora["alora_invocation_tokens"][1:],  # llama.cpp turns adapters on one token before these, and PEFT at them
-        gguf.GGUFValueType.ARRAY,
-        gguf.GGUFValueType.UINT32,
+    weights = load_file(folder / ADAPTERS)
+    return write_lora(
+        weights, path, config=config, alpha=lora["lora_alpha"], invocation=lora["alora_invocation_tokens"]
     )
-    for key, weight in load_file(folder / ADAPTERS).items():
-        layer, factor, _ = key.removeprefix("base_model.model.").rsplit(".", 2)
-        ordered = with_paired_rows(weight, layer, config) if factor == "lora_B" else weight
-        writer.add_tensor(f"{names.get_name(layer)}.weight.{factor.lower()}", ordered.astype(np.float16))
-    writer.write_header_to_file()
-    writer.write_kv_data_to_file()
-    writer.write_tensors_to_file()
-    writer.close()
-    return path
 
 
 def load_adapters(model: Path, folders: Sequence[Path]) -> list[Verdict]:

@@ -8,10 +8,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorum.errors import QuorumError
-from quorum.models.llama_cpp.server import LlamaServer
+from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
 from quorum.models.llama_cpp.slot_pool import Slot, transcript
 from quorum.models.openai_engine import TIMEOUT_S
-from quorum.models.protocols import ReplyScore
+from quorum.models.protocols import ReplyScore, Request, SamplingParams
 from quorum.models.remote.connection import Connection
 from quorum.models.remote.errors import RequestRejected, translated_errors
 
@@ -19,6 +19,16 @@ CHARACTERS_PER_TOKEN = 2  # a low estimate, so that a prompt fits into the room 
 LABEL_BIAS = 100.0  # added to the logits of all labels, which lifts them above other tokens and keeps their ratio
 MIN_PROB = 1e-30
 COPY_S = 5.0  # a copy takes milliseconds, unless another request has taken the slot
+
+
+def lora_field(adapter: int | None) -> dict[str, Any]:
+    """The field of a request that turns on one of the server's adapters, by its position."""
+    return {} if adapter is None else {"lora": [{"id": adapter, "scale": 1.0}]}
+
+
+def turns_of(request: Request) -> list[object]:
+    messages = request.api_messages or request.chat_messages
+    return [request.prompt] if request.is_raw else [message.get("content") for message in messages]
 
 
 class LlamaClient:
@@ -30,7 +40,7 @@ class LlamaClient:
 
     def __init__(self, server: LlamaServer, adapter: int | None = None) -> None:
         self._server = server
-        self._lora = [] if adapter is None else [{"id": adapter, "scale": 1.0}]
+        self._lora = lora_field(adapter)
         self._connection = Connection(server.url.removesuffix("/v1"), api_key=server.api_key, timeout_s=TIMEOUT_S)
 
     async def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
@@ -74,31 +84,33 @@ class LlamaClient:
             result = await self._next_token(
                 prompt,
                 id_slot=slot.number,
-                lora=self._lora,
                 logit_bias=[[label, LABEL_BIAS] for label in labels],
                 samplers=["top_k"],
                 top_k=len(labels),
                 n_probs=len(labels),
                 post_sampling_probs=True,
+                **self._lora,
             )
         except RequestRejected:
             return None, 0
         probs = {top["token"]: top["prob"] for top in result["completion_probabilities"][0]["top_probs"]}
         return tuple(math.log(probs.get(label) or MIN_PROB) for label in labels), result["timings"]["prompt_n"]
 
-    async def prefill(self, chat: Mapping[str, Any], num_slots: int) -> None:
-        """Read a chat's prompt once, and copy it to idle slots. If that fails, each sample reads it by itself."""
-        pool, path = self._server.slots, self._server.folder / secrets.token_hex(8)
+    async def prefill(self, request: Request, params: SamplingParams, *, adapter: int | None) -> None:
+        """Read a prompt once, and copy it to idle slots. If that fails, each sample reads it by itself."""
+        pool, path = self._server.slots_for(adapter), self._server.folder / secrets.token_hex(8)
+        num_slots = min(len(request.seeds), request.slots.size if request.slots else NUM_SLOTS)
         if num_slots < 2 or not pool.has_free:
             return
-        text = transcript(message.get("content") for message in chat["messages"])
+        text = transcript(turns_of(request))
+        chat = {**params.extra_body, "messages": request.api_messages or request.chat_messages}
         async with contextlib.AsyncExitStack() as held:
             held.enter_context(contextlib.suppress(QuorumError, TimeoutError))
             held.callback(path.unlink, missing_ok=True)
-            prompt = await self._prompt(chat)
-            await held.enter_async_context(self._server.budget.reserved(len(prompt) // CHARACTERS_PER_TOKEN))
+            prompt = request.prompt if request.is_raw else await self._prompt(chat)
+            await held.enter_async_context(self._server.budget.reserved(len(prompt) // CHARACTERS_PER_TOKEN, adapter))
             first = await held.enter_async_context(pool.taken(text))
-            await self._next_token(prompt, id_slot=first.number)
+            await self._next_token(prompt, id_slot=first.number, **lora_field(adapter))
             async with asyncio.timeout(COPY_S):
                 await self.save(first.number, path.name)
                 for _ in range(num_slots - 1):

@@ -24,6 +24,7 @@ FILES = {  # with their SHA-256
     "model-00002-of-00002.safetensors": "6c3ad90646457295723e4da5ee8afac47006e20407b122df5174693dd8d68a43",
 }
 ADAPTER = Path(__file__).with_name("verdict.gguf")  # activated LoRA for these weights; see lab/studies/local_verifier
+PROGRAM_ADAPTER = ADAPTER.with_name("programs.gguf")  # optional LoRA for programs; see lab/studies/cascade
 CONVERTED_SHARE = 0.31  # of the download; 4.5 bits a weight instead of 16
 MB = 10**6
 

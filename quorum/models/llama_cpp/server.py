@@ -24,6 +24,7 @@ from quorum.models.template_date import DAY, with_date
 from quorum.runs.pool import num_workers
 
 NUM_SLOTS = 8  # samples at a time
+NUM_ADAPTED_SLOTS = 4  # further ones, for samples with an adapter
 
 
 class LlamaServer:
@@ -38,8 +39,9 @@ class LlamaServer:
     """
 
     def __init__(self, model: Path, *, context: int, adapters: Sequence[Path] = ()) -> None:
-        self.api_key, self.url = secrets.token_urlsafe(24), ""
+        self.api_key, self.url, self.adapters = secrets.token_urlsafe(24), "", adapters
         self.budget, self.slots, self.saved = CacheBudget(context), SlotPool(NUM_SLOTS), SavedCaches()
+        self._adapted_slots = SlotPool(NUM_ADAPTED_SLOTS, first=NUM_SLOTS)
         self._settings: dict[str, Any] = {"model": str(model), "context": context, "key": self.api_key, "port": 0}
         self.folder = Path(tempfile.mkdtemp(prefix="quorum-slots-"))
         self._settings |= {"folder": str(self.folder), "num_cores": num_workers(), "adapters": list(map(str, adapters))}
@@ -49,6 +51,13 @@ class LlamaServer:
     @property
     def is_running(self) -> bool:
         return self._process is not None and self._process.poll() is None
+
+    def slots_for(self, adapter: int | None) -> SlotPool:
+        """Samples with an adapter have slots of their own.
+
+        llama.cpp clears a slot when a request turns LoRA on, but lets a request without it reuse what LoRA has cached.
+        """
+        return self.slots if adapter is None else self._adapted_slots
 
     def start(self) -> None:
         """Load the model. After a crash, the server comes back at the same address.
@@ -106,7 +115,7 @@ def _serve(settings: dict[str, Any]) -> None:
     params = xllamacpp.CommonParams()
     params.model.path, params.port, params.api_keys = settings["model"], settings["port"], [settings["key"]]
     params.model_alias = {Path(settings["model"]).stem}  # replies would name the file's whole path
-    params.n_ctx, params.n_parallel, params.kv_unified = settings["context"], NUM_SLOTS, True
+    params.n_ctx, params.n_parallel, params.kv_unified = settings["context"], NUM_SLOTS + NUM_ADAPTED_SLOTS, True
     params.chat_template = with_date(_chat_template(settings["model"]), DAY)
     params.default_template_kwargs = {"enable_thinking": "false"}
     params.cache_ram_mib, params.cache_idle_slots = 0, False  # by default, it keeps 8 GiB of old prompts

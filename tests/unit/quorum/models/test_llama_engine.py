@@ -1,15 +1,19 @@
 """The real llama.cpp with a tiny random model. End-to-end tests download one, and score with an adapter."""
 
+import asyncio
 import json
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
+import numpy as np
 import pytest
 import torch
 
+from lab.studies.gguf_adapters import write_lora
 from quorum.errors import InputError, QuorumError
 from quorum.models import Request, SamplingParams, llama_engine
 from quorum.models.llama_cpp import model_file, processor, slot_pool
+from quorum.models.llama_cpp.cache_budget import CacheBudget
 from quorum.models.llama_cpp.client import LlamaClient
 from quorum.models.llama_cpp.convert import write_gguf
 from quorum.models.llama_cpp.server import LlamaServer
@@ -28,7 +32,10 @@ def server(tmp_path_factory):
     config = json.loads((folder / "config.json").read_text())
     (folder / "config.json").write_text(json.dumps(config | {"rope_theta": 10_000.0, "bos_token_id": 0}))
     write_gguf(folder, path := tmp_path_factory.mktemp("converted") / "tiny.gguf")
-    server = LlamaServer(path, context=2048)
+    weight, layer = np.random.default_rng(0).normal(size=(4, 64)), "model.layers.0.self_attn.o_proj"
+    factors = {f"{layer}.lora_A.weight": weight, f"{layer}.lora_B.weight": weight.T.copy()}
+    adapter = write_lora(factors, folder / "adapter.gguf", config=config, alpha=4)
+    server = LlamaServer(path, context=2048, adapters=[adapter, adapter])
     server.start()
     with server._process:
         yield server
@@ -57,6 +64,39 @@ def test_a_verdict_reads_no_sample_again_however_many_came_after_it(engine, serv
         verdicts = run(LlamaClient(server).reply_logprobs(question, [f"{reply}=" for reply in replies], "12"))
         assert all(0 < num_read < 5 for _, num_read in verdicts)
     assert not list(server.folder.iterdir())
+
+
+def test_only_programs_get_the_adapter_and_what_it_has_cached(engine):
+    params = SamplingParams(temperature=0, max_tokens=12, extra_body={"grammar": "root ::= [0-9]{40}"})
+
+    def token_prob(sampler):
+        drawn = list(sampler.sample([Request("Problem: What is 2 + 3?", (0, 1), is_raw=True)], params))
+        return drawn[0].mean_token_prob
+
+    plain, adapted, *again = map(token_prob, [engine, engine.program_writer] * 2)
+    assert adapted != pytest.approx(plain, rel=0.01)
+    assert again == pytest.approx([plain, adapted], rel=0.002)
+
+
+def test_the_adapter_for_programs_is_optional(engine, server, monkeypatch):
+    monkeypatch.setattr(server, "adapters", server.adapters[:1])
+    assert engine.program_writer is None
+
+
+def test_requests_with_different_adapters_take_turns():
+    budget, log = CacheBudget(100), []
+
+    async def request(name, adapter):
+        async with budget.reserved(1, adapter):
+            log.append(name.upper())
+            await asyncio.sleep(0.01)
+            log.append(name)
+
+    async def four():
+        await asyncio.gather(request("a", None), request("b", None), request("c", 1), request("d", None))
+
+    run(four())
+    assert "".join(log) == "ABabCcDd"
 
 
 def test_other_prompts_do_not_overwrite_cached_examples():
