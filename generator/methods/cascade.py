@@ -6,11 +6,11 @@ they are sure; `quorum/solving/cascade.py` draws them.
 Source: programs with named steps, arXiv:2211.12588; agreement as the gate of a cascade, arXiv:2310.03094.
 """
 
-import re
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
+from quorum.arithmetic.numerals import numerals
 from quorum.generator.methods.method import Method
 from quorum.models import Sampler, SamplingParams
 from quorum.models.capabilities import program_writer
@@ -73,7 +73,8 @@ def program_params(params: SamplingParams, *, reasons: bool) -> SamplingParams:
 
 def read_program(text: str, question: str) -> WorkedSolution | None:
     """The solution that a reply's program gives; None if it must not vote."""
-    return worked_solution(program_in(text.strip()), given=re.findall(r"\d+(?:\.\d+)?", question))
+    given = [format(numeral.value.normalize(), "f") for numeral in numerals(question)]
+    return worked_solution(program_in(text.strip()), given=given)
 
 
 def is_sure(programs: Sequence[Candidate]) -> bool:

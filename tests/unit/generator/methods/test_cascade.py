@@ -114,3 +114,16 @@ def test_the_server_tries_programs_except_in_chats(server):
         server.reply = lambda body: next(replies, {"content": RIGHT, "hangs": True})
         late = post(f"{url}/solve", {"question": QUESTION, "seed": 1, "timeout_s": 3})
         assert (late["answer"], late["degraded"]) == ("1/3", True)
+
+
+@pytest.mark.parametrize(
+    ("question", "expression", "answer"),
+    [
+        ("What is 18,472 divided by 37?", "18_472 / 37", "18472/37"),
+        ("Share $100.00 among 3 people.", "100 / 3", "100/3"),
+        ("What does 1 pen cost at $2.50 each?", "1 * 2.50", "2.5"),
+    ],
+)
+def test_the_numbers_of_the_question_count_however_they_are_written(question, expression, answer):
+    solved = quorum.Solver(writing(*[f"answer = {expression}"] * 2), method="cascade").solve(question)
+    assert (solved.answer, solved.stage) == (answer, "programs")
