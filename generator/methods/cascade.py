@@ -6,9 +6,11 @@ they are sure; `quorum/solving/cascade.py` draws them.
 Source: programs with named steps, arXiv:2211.12588; agreement as the gate of a cascade, arXiv:2310.03094.
 """
 
+import re
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
+from decimal import Decimal
 
 from quorum.arithmetic.numerals import numerals
 from quorum.generator.methods.method import Method
@@ -26,6 +28,7 @@ LEAD = 2  # votes over all other answers together
 MAX_TOKENS = 140
 HAND_OVER = "answer = None"
 
+_WITH_COMMAS = re.compile(r"(?<![\w.])\d{1,3}(?:,\d{3})+(?:\.\d+)?(?!\d)")
 _INSTRUCTION = (
     "Answer each question with a short Python program that sets `answer`. Write one step on each line, and no "
     f"comments. If the answer is not one number, write only `{HAND_OVER}`.\n\n"
@@ -72,9 +75,19 @@ def program_params(params: SamplingParams, *, reasons: bool) -> SamplingParams:
 
 
 def read_program(text: str, question: str) -> WorkedSolution | None:
-    """The solution that a reply's program gives; None if it must not vote."""
-    given = [format(numeral.value.normalize(), "f") for numeral in numerals(question)]
-    return worked_solution(program_in(text.strip()), given=given)
+    """The solution that a reply's program gives; None if it must not vote.
+
+    Models copy numbers with their separators. `max(1,250, 900)` has two arguments if the question has 1250, and else
+    three.
+    """
+    values = {numeral.value for numeral in numerals(question)}
+
+    def copied(found: re.Match[str]) -> str:
+        plain = found[0].replace(",", "")
+        return plain if Decimal(plain) in values else found[0]
+
+    program = _WITH_COMMAS.sub(copied, program_in(text.strip()))
+    return worked_solution(program, given=[format(value.normalize(), "f") for value in values])
 
 
 def is_sure(programs: Sequence[Candidate]) -> bool:

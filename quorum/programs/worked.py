@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from decimal import Context, Decimal
 from fractions import Fraction
+from functools import partial, reduce
 from typing import Any
 
 from quorum.programs.execution import SIGNIFICANT_DIGITS, execute
@@ -91,6 +92,7 @@ _PHRASES = {  # by function and number of arguments; others are shown as in log(
     ("max", 2): "the larger of {} and {}",
     ("comb", 2): "the ways to choose {1} of {0}",
 }
+_EXTREMES = {"min": "smallest", "max": "largest"}
 _ROUNDINGS = ("round", "ceil", "floor", "int", "float")
 # The interpreter reads only ASCII, and a model may name its steps in the language of the question.
 _OTHER_LETTER, _ESCAPED = re.compile(r"[^\W\d\x00-\x7f]"), re.compile(r"U[0-9a-f]{6}")
@@ -119,9 +121,9 @@ def worked_solution(program: str, given: Collection[str] = ()) -> WorkedSolution
     sheet = _Worksheet(given, MAX_PLAIN_FRACTION if float in map(type, literals) else MAX_FRACTION, letters)
     try:
         lines = [sheet.add(statement) for statement in statements]
+        answer = sheet.variables["answer"]
     except (Stopped, OutOfSteps, ArithmeticError, LookupError, TypeError, ValueError):
         return None
-    answer = sheet.variables["answer"]
     if not answer.is_computed or isinstance(answer.value, float):
         return None
     return WorkedSolution("\n".join(lines), answer.text)
@@ -134,10 +136,15 @@ class _Worksheet:
         self._letters = letters
         self._given, self._max_fraction, self._machine = given, max_fraction, Machine()
         self.variables: dict[str, _Term] = {}
+        self._lists: dict[str, list[_Term]] = {}
 
     def add(self, statement: ast.stmt) -> str:
         """Take a step, and return its line."""
         match statement:
+            case ast.Assign([ast.Name(name)], ast.List() as elements):
+                self._lists[name] = self._elements(elements)
+                self.variables.pop(name, None)
+                return f"{self._label(name)}: {', '.join(_within(term, SUM) for term in self._lists[name])}"
             case ast.Assign([ast.Name(name)], expression):
                 term = self._term(expression)
             case ast.AugAssign(ast.Name(name) as target, op, expression):
@@ -145,11 +152,22 @@ class _Worksheet:
             case _:
                 raise Stopped("not an assignment")
         result = self.variables[name] = replace(self._number(term.value), is_computed=term.is_computed)
-        name = _ESCAPED.sub(lambda found: self._letters.get(found[0], found[0]), name)
-        line = f"{name.replace('_', ' ').strip().capitalize()}: {term.text}"
+        line = f"{self._label(name)}: {term.text}"
         if term.text != result.text:
             line += f" {'=' if Fraction(result.text) == term.value else '≈'} {result.text}"
         return f"{line} ≈ {_decimal(term.value)}" if "/" in result.text else line
+
+    def _label(self, name: str) -> str:
+        name = _ESCAPED.sub(lambda found: self._letters.get(found[0], found[0]), name)
+        return name.replace("_", " ").strip().capitalize()
+
+    def _elements(self, node: ast.expr) -> list[_Term]:
+        match node:
+            case ast.List(elements) | ast.Tuple(elements):
+                return [self._term(element) for element in elements]
+            case ast.Name(name):
+                return self._lists[name]
+        raise Stopped("not a list of numbers")
 
     def _term(self, node: ast.expr) -> _Term:
         match node:
@@ -166,6 +184,12 @@ class _Worksheet:
                 return self._operation(op, self._term(left), self._term(right))
             case ast.Call(ast.Name("pow") | ast.Attribute(attr="pow"), [base, exponent], []):
                 return self._term(ast.BinOp(base, ast.Pow(), exponent))
+            case ast.Call(ast.Name("sum"), [elements], []):
+                return reduce(partial(self._operation, ast.Add()), self._elements(elements))
+            case ast.Call(ast.Name("len"), [elements], []):
+                return self._number(Fraction(len(self._elements(elements))))
+            case ast.Call(ast.Name("min" | "max" as name), [elements], []):
+                return self._call(name, self._elements(elements))
             case ast.Call(ast.Name(name) | ast.Attribute(attr=name), arguments, []):
                 return self._call(name, [self._term(argument) for argument in arguments])
         raise Stopped("not arithmetic")
@@ -189,6 +213,8 @@ class _Worksheet:
         texts = [_within(argument, SUM) for argument in arguments]
         if phrase := _PHRASES.get((name, len(texts))):
             return _Term(value, phrase.format(*texts).replace(" 1 decimals", " 1 decimal"), PHRASE, is_computed)
+        if name in _EXTREMES:
+            return _Term(value, f"the {_EXTREMES[name]} of {', '.join(texts)}", PHRASE, is_computed)
         return _Term(value, f"{'√' if name == 'sqrt' else name}({', '.join(texts)})", ATOM, is_computed)
 
     def _number(self, value: Number) -> _Term:

@@ -122,6 +122,11 @@ def test_the_server_tries_programs_except_in_chats(server):
         ("What is 18,472 divided by 37?", "18_472 / 37", "18472/37"),
         ("Share $100.00 among 3 people.", "100 / 3", "100/3"),
         ("What does 1 pen cost at $2.50 each?", "1 * 2.50", "2.5"),
+        ("What is 2% of $71,360?", "71,360 * 0.02", "1427.2"),
+        ("Halve 1,412,000.50.", "1,412,000.5 / 2", "706000.25"),
+        ("Add 5 to the larger of $1,250.00 and $900.", "max(1,250, 900) + 5", "1255"),
+        ("Add 5 to the larger of 100 and 250.", "max(100,250) + 5", "255"),
+        ("Wie viel ist die Hälfte von 2.743,60 €?", "2,743.60 / 2", "1371.8"),
     ],
 )
 def test_the_numbers_of_the_question_count_however_they_are_written(question, expression, answer):

@@ -16,6 +16,11 @@ def test_each_step_shows_its_numbers_and_its_value():
     ]
 
 
+def test_a_list_is_a_step():
+    worked = worked_solution("gas_bills = [0.1, 0.2]\nanswer = sum(gas_bills)")
+    assert worked.text == "Gas bills: 0.1, 0.2\nAnswer: 0.1 + 0.2 = 0.3"
+
+
 @pytest.mark.parametrize(
     ("program", "line"),
     [
@@ -26,6 +31,10 @@ def test_each_step_shows_its_numbers_and_its_value():
         ("answer = (2 ** 3) ** 2", "(2^3)^2 = 64"),
         ("answer = 5\nanswer *= 2 + 1", "5 × (2 + 1) = 15"),
         ("answer = 84.5 / 0.63", "84.5 ÷ 0.63 ≈ 134.126984"),
+        ("answer = 2 * sum([1.5, 2, 4 - 1])", "2 × (1.5 + 2 + (4 - 1)) = 13"),
+        ("bills = [10, 20, 60]\nanswer = sum(bills) / len(bills)", "(10 + 20 + 60) ÷ 3 = 30"),
+        ("shirts = [3, 1, 2]\nanswer = sum(shirts) - min(shirts)", "3 + 1 + 2 - (the smallest of 3, 1, 2) = 5"),
+        ("answer = max((2 * 3, 5))", "the larger of 2 × 3 and 5 = 6"),
     ],
 )
 def test_the_text_means_what_the_program_does(program, line):
@@ -65,6 +74,9 @@ def test_answers_are_exact(expression, answer):
         "answer = 42 * 1 + 0",
         "answer = max(3, 42)",
         "answer = 3 / 8",
+        "answer = sum([42])",
+        "answer = len([4, 2])",
+        "sizes = [3, 42, 5]\nanswer = max(sizes)",
     ],
 )
 def test_a_stated_number_is_no_solution(program):
@@ -83,6 +95,12 @@ def test_a_calculation_on_the_numbers_of_the_question_counts_however_simple():
         "answer = 20 > 3 * 7",
         "answer = 2 ^ 3",
         "answer = 1 + 2, 3",
+        "answer = 6 * 7\nanswer = [1 + 2, 3]",
+        "answer = sum([])",
+        "parts = [1, 2]\nparts += [3]\nanswer = sum(parts)",
+        "parts = [1, 2]\nparts = parts * 2\nanswer = sum(parts)",
+        "parts = [1, 2]\nparts[0] = 5\nanswer = sum(parts)",
+        "parts = [1, 2]\nparts.append(5)\nanswer = sum(parts)",
         "answer = 0\nfor day in range(4):\n    answer += day",
         "answer = 1 / (0.1 + 0.2 - 0.3)",
         "answer = round(math.exp(50))",
