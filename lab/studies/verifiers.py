@@ -1,4 +1,4 @@
-"""What real verifiers gain, and how many calls that takes; prints two tables of docs/results.md.
+"""What real verifiers gain, and how many calls that takes.
 
 python -m lab.studies.verifiers
 """
