@@ -1,6 +1,6 @@
-"""Print what the gates do on the recorded programs of the validation sets."""
+"""Print what the gates do on the recorded programs, and how the cascade compares with solutions in words."""
 
-from lab.studies.cascade.replay import tables
+from lab.studies.cascade import replay, served
 
 if __name__ == "__main__":
-    print(*tables(), sep="\n\n")
+    print(*replay.tables(), served.table() or "No set has all its solutions in words recorded.", sep="\n\n")

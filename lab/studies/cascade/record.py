@@ -21,6 +21,7 @@ from quorum.seeds import sample_seed
 from quorum.types import Problem
 
 Record = dict[str, Any]
+WAYS = ("prompt", "terse", "ssft")  # to write programs; of `terse`, an adapter that lost, only the records are kept
 KEPT = ("text", "finish_reason", "num_tokens", "mean_token_prob")
 
 

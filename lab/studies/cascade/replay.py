@@ -1,21 +1,22 @@
 """Replay gates on recorded programs. Needs no model."""
 
 import re
-from statistics import fmean
+from collections.abc import Iterator
+from statistics import fmean, mode
 
 import numpy as np
 
 from lab.studies.cascade.problems import VALIDATION_SETS, problems
-from lab.studies.cascade.record import Record, recorded
+from lab.studies.cascade.record import WAYS, Record, recorded
 from quorum.answers import is_correct
 from quorum.arithmetic.numerals import given_values
 from quorum.generator.methods import cascade
 from quorum.metrics import auroc_of
 from quorum.problems import ProblemRow
 from quorum.reranking.display.tables import Table
+from quorum.reranking.report.gains import gain
 from quorum.types import Candidate
 
-WAYS = ("prompt", "ssft")
 CONSTANTS = {0, 1, 2, 7, 12, 24, 60, 100, 1000}  # that a program may use although the question does not state them
 Recorded = list[tuple[ProblemRow, Record]]
 
@@ -29,12 +30,22 @@ def candidates(row: ProblemRow, record: Record) -> list[Candidate]:
     return programs
 
 
-def replayed(programs: list[Candidate]) -> list[Candidate]:
-    """The programs that the cascade would draw."""
+def batches(programs: list[Candidate]) -> Iterator[list[Candidate]]:
+    """The programs that the cascade would draw, grouped as they run together."""
     num_drawn = 0
     while number := cascade.num_to_draw(programs[:num_drawn]):
+        yield programs[num_drawn : num_drawn + number]
         num_drawn += number
-    return programs[:num_drawn]
+
+
+def replayed(programs: list[Candidate]) -> list[Candidate]:
+    return [program for batch in batches(programs) for program in batch]
+
+
+def sure_answer(programs: list[Candidate]) -> str | None:
+    """None if words follow."""
+    drawn = replayed(programs)
+    return mode(program.answer for program in drawn if program.answer is not None) if cascade.is_sure(drawn) else None
 
 
 def is_right(row: ProblemRow, answer: str | None) -> bool:
@@ -43,24 +54,37 @@ def is_right(row: ProblemRow, answer: str | None) -> bool:
 
 def uses_given_numbers(row: ProblemRow, program: str) -> bool:
     given = {float(value / scale) for value in given_values(row.problem) for scale in (1, 100)}
-    return set(map(float, re.findall(r"\b\d+(?:\.\d+)?", program))) <= given | CONSTANTS
+    return set(map(float, re.findall(r"\b\d+(?:\.\d+)?", program.replace("_", "")))) <= given | CONSTANTS
+
+
+def share_right(row: ProblemRow, record: Record) -> float:
+    return fmean(is_right(row, program.answer) for program in candidates(row, record))
+
+
+def one_program(records: Recorded, with_prompt: dict[str, Record]) -> dict[str, str]:
+    """Its accuracy, and its gain over the prompt if that is recorded for the same questions."""
+    right_P = np.array([share_right(row, record) for row, record in records])
+    is_paired = all(row.id in with_prompt for row, _ in records)
+    others_P = np.array([share_right(row, with_prompt[row.id]) for row, _ in records if is_paired])
+    return {
+        "one program is right": f"{right_P.mean():.0%}",
+        "over the prompt": gain(right_P, others_P) if is_paired else "",
+    }
 
 
 def decisions(records: Recorded) -> dict[str, str]:
-    """What the shipped gate does."""
-    grades, decided, tokens = list[bool](), [], []
+    """What the shipped gate does, and the strictest one that counts votes."""
+    decided, unanimous, tokens = [], [], []
     for row, record in records:
         programs = candidates(row, record)
-        grades += [is_right(row, program.answer) for program in programs]
-        drawn = replayed(programs)
-        tokens.append(sum(program.num_tokens or 0 for program in drawn))
-        if cascade.is_sure(drawn):
-            answers = [program.answer for program in drawn if program.answer is not None]
-            decided.append(is_right(row, max(answers, key=answers.count)))
+        tokens.append(sum(program.num_tokens or 0 for program in replayed(programs)))
+        if (answer := sure_answer(programs)) is not None:
+            decided.append(is_right(row, answer))
+            if all(program.answer == answer for program in programs):
+                unanimous.append(decided[-1])
     return {
-        "one program is right": f"{fmean(grades):.0%}",
-        "programs decide": str(len(decided)),
-        "wrongly": str(decided.count(False)),
+        "programs decide; wrongly": f"{len(decided)}; {decided.count(False)}",
+        "all four agree; wrongly": f"{len(unanimous)}; {unanimous.count(False)}",
         "tokens": f"{fmean(tokens):.0f}",
     }
 
@@ -87,7 +111,9 @@ def tables() -> tuple[Table, Table]:
             rows, found = problems(name), recorded(way, name)
             if records := [(row, found[row.id]) for row in rows if row.id in found]:
                 head = {"set": name.removesuffix("-validation"), "programs": way}
-                decided.append({**head, "recorded": f"{len(records)} of {len(rows)}", **decisions(records)})
-                if len(records) == len(rows) and not name.startswith("other"):
+                has_numbers = not name.startswith("other")
+                accuracy = one_program(records, recorded("prompt", name) if has_numbers and way != "prompt" else {})
+                decided.append({**head, "recorded": f"{len(records)} of {len(rows)}", **accuracy, **decisions(records)})
+                if len(records) == len(rows) and has_numbers:
                     gates.append(head | simple_gates(records))
     return Table.of(decided), Table.of(gates)

@@ -14,7 +14,7 @@ disjoint_from:
   - lab/studies/cascade/data/other-test.jsonl
   - lab/studies/cascade/data/gsm8k-test.jsonl
   - lab/studies/cascade/data/math-test.jsonl
-batch: {tokens: 640, micro_tokens: 320}
+batch: {tokens: 320, micro_tokens: 320}
 optimizer: {lr: 0.0002, schedule: linear, warmup_steps: 8, weight_decay: 0}
 # Saving loads a second copy of the model, which fits into 24 GiB only in bf16.
 run: {epochs: 1, precision: fp32, save_precision: bf16, checkpoint_every: 1, log_every: 1}

@@ -1,10 +1,31 @@
-"""The adapter for programs, by its recorded samples."""
-
-import hashlib
+"""The study of the cascade, by its recorded samples."""
 
 from lab.studies.cascade.problems import DATA
+from lab.studies.cascade.replay import tables
+from lab.studies.cascade.served import comparison
+from quorum.problems import ProblemRow
 
 
-def test_the_adapter_is_the_one_whose_programs_are_recorded():
-    digest = hashlib.sha256((DATA / "ssft" / "programs.gguf").read_bytes()).hexdigest()
-    assert digest == "d576128af08578573519ce87d7e0e9b92e238d2c9903692bc2b567abc60e7dad"
+def programs(*texts):
+    return {"programs": [{"text": text, "finish_reason": "stop", "num_tokens": 10} for text in texts]}
+
+
+def test_the_cascade_pays_for_words_only_where_programs_do_not_decide():
+    rows = [ProblemRow(id=name, problem="Add 2, 3", expected_answer="5") for name in ("right", "wrong", "unsure")]
+    right, wrong = "answer = 2 + 3", "answer = 2 * 3"
+    words = {row.id: {"answer": "5", "samples": [{"num_tokens": 100}] * 2} for row in rows}
+    written = {
+        "right": programs(right, right, wrong, wrong),
+        "wrong": programs(wrong, wrong, right, right),
+        "unsure": programs(right, wrong, right, wrong),
+    }
+    alone, cascade = comparison(rows, words, {"prompt": written})
+    assert (alone["right, %"], alone["time"]) == ("100.0", "1.72")
+    assert (cascade["right, %"], cascade["programs decide"], cascade["wrongly"]) == ("66.7", "2", "1")
+    assert cascade["gain"].startswith("-33.3")
+    assert cascade["time"] == "0.81"  # three readings of 1, four pairs of programs of 17.2, and one of words of 172
+
+
+def test_the_study_shows_the_recorded_figures():
+    page = (DATA.parent / "README.md").read_text(encoding="utf-8")
+    assert [table for table in map(str, tables()) if table not in page] == []
