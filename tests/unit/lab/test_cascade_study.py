@@ -1,9 +1,16 @@
 """The study of the cascade, by its recorded samples."""
 
+import hashlib
+
 from lab.studies.cascade.problems import DATA
 from lab.studies.cascade.replay import tables
 from lab.studies.cascade.served import comparison
 from quorum.problems import ProblemRow
+
+
+def test_the_adapter_is_the_one_whose_programs_are_recorded():
+    digest = hashlib.sha256((DATA / "ssft" / "programs.gguf").read_bytes()).hexdigest()
+    assert digest == "33ad73b4db3c1acc7ead60f0bc30bd207db3b8095fe825016344bcc61a0064bf"
 
 
 def programs(*texts):
