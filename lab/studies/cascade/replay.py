@@ -62,11 +62,13 @@ def share_right(row: ProblemRow, record: Record) -> float:
 
 
 def one_program(records: Recorded, with_prompt: dict[str, Record]) -> dict[str, str]:
-    """Its accuracy, and its gain over the prompt if that is recorded for the same questions."""
+    """How often it hands over or is right, and its gain over the prompt if that is recorded for the same questions."""
     right_P = np.array([share_right(row, record) for row, record in records])
     is_paired = all(row.id in with_prompt for row, _ in records)
     others_P = np.array([share_right(row, with_prompt[row.id]) for row, _ in records if is_paired])
+    hands_over = (cascade.HAND_OVER in one["text"] for _, record in records for one in record["programs"])
     return {
+        "hands over": f"{fmean(hands_over):.0%}",
         "one program is right": f"{right_P.mean():.0%}",
         "over the prompt": gain(right_P, others_P) if is_paired else "",
     }
