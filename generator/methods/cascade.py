@@ -7,7 +7,6 @@ Source: programs with named steps, arXiv:2211.12588; agreement as the gate of a 
 """
 
 import re
-from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from decimal import Decimal
@@ -24,7 +23,8 @@ from quorum.types import Candidate
 
 CASCADE = Method("cascade", tries_programs=True)
 MAX_PROGRAMS = 4
-LEAD = 2  # votes over all other answers together
+MIN_VOTES = 2
+MIN_TOKEN_PROB = 0.83  # chosen for `local` by `python -m lab.studies.cascade`
 MAX_TOKENS = 140
 HAND_OVER = "answer = None"
 
@@ -91,21 +91,34 @@ def read_program(text: str, question: str) -> WorkedSolution | None:
 
 
 def is_sure(programs: Sequence[Candidate]) -> bool:
-    return _lead(programs) >= LEAD and not _hands_over(programs)
+    """Whether the programs agree, and the model found one of them likely."""
+    return agree(programs) and any(_is_likely(program) for program in programs if program.answer is not None)
+
+
+def agree(programs: Sequence[Candidate]) -> bool:
+    return len(_answers(programs)) >= MIN_VOTES and not _is_disputed(programs)
 
 
 def num_to_draw(programs: Sequence[Candidate]) -> int:
-    """The fewest further programs that could be sure; 0 if these are, or if trying on is not worth it."""
-    if programs and (_hands_over(programs) or all(program.answer is None for program in programs)):
+    """The fewest further programs that could agree; 0 if these do, or if trying on is not worth it.
+
+    They only replace programs without an answer. A majority after a dispute is wrong about half the time.
+    """
+    answers = _answers(programs)
+    if programs and (_is_disputed(programs) or not answers):
         return 0
-    missing = max(0, LEAD - _lead(programs))
+    missing = max(0, MIN_VOTES - len(answers))
     return missing if len(programs) + missing <= MAX_PROGRAMS else 0
 
 
-def _lead(programs: Sequence[Candidate]) -> int:
-    votes = Counter(program.answer for program in programs if program.answer is not None)
-    return 2 * max(votes.values(), default=0) - votes.total()
+def _answers(programs: Sequence[Candidate]) -> list[str]:
+    return [program.answer for program in programs if program.answer is not None]
 
 
-def _hands_over(programs: Sequence[Candidate]) -> bool:
-    return any(HAND_OVER in program.generation for program in programs)
+def _is_disputed(programs: Sequence[Candidate]) -> bool:
+    return len(set(_answers(programs))) > 1 or any(HAND_OVER in program.generation for program in programs)
+
+
+def _is_likely(program: Candidate) -> bool:
+    """The probability of a reasoning model's tokens says little about its program."""
+    return program.token_prob is None or bool(program.reasoning) or program.token_prob >= MIN_TOKEN_PROB

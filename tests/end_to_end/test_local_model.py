@@ -182,12 +182,20 @@ def test_no_third_sample_starts_if_two_agree(offline, more):
     assert (usage["num_samples"], usage["num_cancelled"]) == (2, 0)
 
 
-def test_with_an_adapter_the_cascade_needs_no_examples(offline):
+def solved_with_forced_programs(env, change="pass"):
     grammar = json.dumps({"grammar": 'root ::= " answer = 2 + 3"'})
-    done = run(command("solve", QUESTION, "--json", "--method", "cascade", "--extra-body", grammar), offline)
-    solved = json.loads(done.stdout)
+    arguments = [QUESTION, "--json", "--method", "cascade", "--n", 2, "--extra-body", grammar]
+    return json.loads(run(command("solve", *arguments, change=change), env).stdout)
+
+
+def test_with_an_adapter_the_cascade_needs_no_examples(offline):
+    solved = solved_with_forced_programs(offline, "import quorum.generator.methods.cascade as c; c.MIN_TOKEN_PROB = 0")
     assert (solved["stage"], solved["solution"]) == ("programs", "Answer: 2 + 3 = 5")
     assert solved["usage"]["prompt_tokens"] < 20
+
+
+def test_programs_that_the_model_finds_unlikely_lead_to_words(offline):
+    assert solved_with_forced_programs(offline)["stage"] == "words"
 
 
 def test_a_terminal_shows_the_text_before_a_sample_ends(offline):

@@ -18,6 +18,7 @@ from quorum.reranking.report.gains import gain
 from quorum.types import Candidate
 
 CONSTANTS = {0, 1, 2, 7, 12, 24, 60, 100, 1000}  # that a program may use although the question does not state them
+TOKEN_PROBS = (0.8, cascade.MIN_TOKEN_PROB, 0.85, 0.88)  # that the likelier of two agreeing programs must reach
 Recorded = list[tuple[ProblemRow, Record]]
 
 
@@ -26,7 +27,8 @@ def candidates(row: ProblemRow, record: Record) -> list[Candidate]:
     for sample, one in enumerate(record["programs"]):
         worked = cascade.read_program(one["text"], row.problem) if one["finish_reason"] == "stop" else None
         answer = None if worked is None else worked.answer
-        programs.append(Candidate(sample, answer, generation=one["text"], num_tokens=one["num_tokens"]))
+        measures = {"num_tokens": one["num_tokens"], "token_prob": one["mean_token_prob"]}
+        programs.append(Candidate(sample, answer, generation=one["text"], **measures))
     return programs
 
 
@@ -75,20 +77,18 @@ def one_program(records: Recorded, with_prompt: dict[str, Record]) -> dict[str, 
 
 
 def decisions(records: Recorded) -> dict[str, str]:
-    """What the shipped gate does, and the strictest one that counts votes."""
-    decided, unanimous, tokens = [], [], []
+    """How many questions each gate decides, and how many of them wrongly."""
+    grades: dict[str, list[bool]] = {gate: [] for gate in ("agreement", *map(str, TOKEN_PROBS), "three against one")}
     for row, record in records:
         programs = candidates(row, record)
-        tokens.append(sum(program.num_tokens or 0 for program in replayed(programs)))
-        if (answer := sure_answer(programs)) is not None:
-            decided.append(is_right(row, answer))
-            if all(program.answer == answer for program in programs):
-                unanimous.append(decided[-1])
-    return {
-        "programs decide; wrongly": f"{len(decided)}; {decided.count(False)}",
-        "all four agree; wrongly": f"{len(unanimous)}; {unanimous.count(False)}",
-        "tokens": f"{fmean(tokens):.0f}",
-    }
+        voting = [program for program in replayed(programs) if program.answer is not None]
+        if cascade.agree(replayed(programs)):
+            likeliest = max(program.token_prob or 0 for program in voting)
+            for gate in ("agreement", *(str(prob) for prob in TOKEN_PROBS if likeliest >= prob)):
+                grades[gate].append(is_right(row, voting[0].answer))
+        elif all(answers := [program.answer for program in programs]) and answers.count(mode(answers)) == 3:
+            grades["three against one"].append(is_right(row, mode(answers)))
+    return {gate: f"{len(found)}; {found.count(False)}" for gate, found in grades.items()}
 
 
 def simple_gates(records: Recorded) -> dict[str, str]:
@@ -105,17 +105,18 @@ def simple_gates(records: Recorded) -> dict[str, str]:
     return {name: "" if auroc is None else f"{auroc:.2f}" for name, auroc in zip(names, aurocs, strict=True)}
 
 
-def tables() -> tuple[Table, Table]:
-    """Of the validation sets, as far as they are recorded."""
-    decided, gates = [], []
+def tables() -> tuple[Table, Table, Table]:
+    """Of the validation sets: single programs, gates, and the signals that an evaluator would have to beat."""
+    single, gates, signals = [], [], []
     for name in VALIDATION_SETS:
         for way in WAYS:
-            rows, found = problems(name), recorded(way, name)
-            if records := [(row, found[row.id]) for row in rows if row.id in found]:
+            if found := recorded(way, name):
+                records = [(row, found[row.id]) for row in problems(name)]
                 head = {"set": name.removesuffix("-validation"), "programs": way}
                 has_numbers = not name.startswith("other")
-                accuracy = one_program(records, recorded("prompt", name) if has_numbers and way != "prompt" else {})
-                decided.append({**head, "recorded": f"{len(records)} of {len(rows)}", **accuracy, **decisions(records)})
-                if len(records) == len(rows) and has_numbers:
-                    gates.append(head | simple_gates(records))
-    return Table.of(decided), Table.of(gates)
+                with_prompt = recorded("prompt", name) if has_numbers and way != "prompt" else {}
+                single.append(head | one_program(records, with_prompt))
+                gates.append(head | decisions(records))
+                if has_numbers:
+                    signals.append(head | simple_gates(records))
+    return Table.of(single), Table.of(gates), Table.of(signals)

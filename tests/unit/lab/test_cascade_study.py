@@ -14,7 +14,8 @@ def test_the_adapter_is_the_one_whose_programs_are_recorded():
 
 
 def programs(*texts):
-    return {"programs": [{"text": text, "finish_reason": "stop", "num_tokens": 10} for text in texts]}
+    measures = {"finish_reason": "stop", "num_tokens": 10, "mean_token_prob": 0.9}
+    return {"programs": [{"text": text, **measures} for text in texts]}
 
 
 def test_the_cascade_pays_for_words_only_where_programs_do_not_decide():
@@ -30,7 +31,7 @@ def test_the_cascade_pays_for_words_only_where_programs_do_not_decide():
     assert (alone["right, %"], alone["time"]) == ("100.0", "1.72")
     assert (cascade["right, %"], cascade["programs decide"], cascade["wrongly"]) == ("66.7", "2", "1")
     assert cascade["gain"].startswith("-33.3")
-    assert cascade["time"] == "0.81"  # three readings of 1, four pairs of programs of 17.2, and one of words of 172
+    assert cascade["time"] == "0.76"  # three readings of 1, three pairs of programs of 17.2, and one of words of 172
 
 
 def test_the_study_shows_the_recorded_figures():

@@ -7,9 +7,10 @@ import pytest
 import quorum
 from quorum.cli import main
 from quorum.errors import InputError, Unavailable
-from quorum.generator.methods.cascade import HAND_OVER
+from quorum.generator.methods.cascade import HAND_OVER, is_sure
 from quorum.models.scripted import ScriptedEngine
 from quorum.solving.events import SampleCancelled, SampleDrawn, StageStarted
+from quorum.types import Candidate
 from tests.chat_server import ChatServer, serving
 from tests.unit.generator.methods.test_python import post
 
@@ -33,7 +34,7 @@ def writing(*programs):
 
 @pytest.mark.parametrize(
     "programs",
-    [(RIGHT, RIGHT), (RIGHT, BROKEN, RIGHT), (WRONG, RIGHT, RIGHT, RIGHT), (f"```python\n{RIGHT}\n```", f" {RIGHT}")],
+    [(RIGHT, RIGHT), (RIGHT, BROKEN, RIGHT), (BROKEN, RIGHT, BROKEN, RIGHT), (f"```python\n{RIGHT}\n```", f" {RIGHT}")],
 )
 def test_programs_that_are_sure_give_the_answer(programs):
     solved = quorum.Solver(writing(*programs), n=3, method="cascade").solve(QUESTION)
@@ -50,11 +51,12 @@ def test_programs_that_are_sure_give_the_answer(programs):
         (BROKEN, BROKEN),
         ("answer = 5", "answer = 5"),
         (RIGHT, HAND_OVER),
-        (RIGHT, WRONG, RIGHT, BROKEN),
+        (RIGHT, WRONG),
         (RIGHT, BROKEN, WRONG),
+        (RIGHT, BROKEN, BROKEN, BROKEN),
         ("answer = 10" + " +10" * 150,) * 2,
     ],
-    ids=["broken", "stated", "handed over", "disputed", "hopeless", "cut off"],
+    ids=["broken", "stated", "handed over", "disputed", "disputed later", "unconfirmed", "cut off"],
 )
 def test_otherwise_the_usual_samples_follow_and_all_tokens_count(programs, stop):
     plain = quorum.Solver(writing(), n=3, stop=stop).solve(QUESTION)
@@ -65,6 +67,15 @@ def test_otherwise_the_usual_samples_follow_and_all_tokens_count(programs, stop)
     assert [event.stage for event in events if isinstance(event, StageStarted)] == ["programs", "words"]
     assert [e.sample for e in events if isinstance(e, SampleCancelled)] == list(range(3, 3 + len(programs)))
     assert solved.usage.completion_tokens == sum(candidate.num_tokens for candidate in drawn)
+
+
+@pytest.mark.parametrize(
+    ("probs", "reasoning", "expected"),
+    [((0.7, 0.9), "", True), ((0.7, 0.8), "", False), ((None, None), "", True), ((0.7, 0.7), "Let me see.", True)],
+)
+def test_one_of_the_agreeing_programs_must_be_likely(probs, reasoning, expected):
+    programs = [Candidate(i, "5", token_prob=prob, reasoning=reasoning) for i, prob in enumerate(probs)]
+    assert is_sure([*programs, Candidate(2, None, token_prob=0.99)]) == expected
 
 
 def test_an_outage_keeps_what_has_arrived():
