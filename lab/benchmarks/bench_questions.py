@@ -1,22 +1,30 @@
-"""Ten questions to `make serve`, each in turn with one plain sample from llama.cpp.
+"""Twenty questions, each in turn to plain llama.cpp, to `make serve` and to the cascade. Takes two hours on two cores.
 
 make serve
+quorum serve --generator local --method cascade --port 8001
 python -m lab.benchmarks.bench_questions
+
+The first ten are short and easy to write as programs. The others open the everyday test set of the cascade's study.
 """
 
 import json
 import time
-from statistics import fmean
+from dataclasses import dataclass
+from statistics import median
 from typing import Any
 from urllib.request import Request, urlopen
 
 import quorum
 from lab.benchmarks.bench_decoding import started
 from lab.benchmarks.timing import options
+from lab.studies.cascade.problems import problems
 from quorum.loading.generation import generation
 from quorum.loading.local import LOCAL, LOCAL_SAMPLING
 from quorum.models.options import GeneratorOptions
+from quorum.reranking.display.tables import Table
 
+PLAIN, NUM_EVERYDAY = "llama.cpp", 10
+WARM_UP = ("What is 12 * 12?", "144")
 QUESTIONS = {
     "A warehouse has 347 pallets with 286 boxes each. 12,480 boxes are shipped. How many are left?": "86762",
     "I invest $2,500 at 4.2%, compounded yearly. How much do I have after 6 years?": "3199.97",
@@ -29,6 +37,17 @@ QUESTIONS = {
     "How many positive divisors does 196 have?": "9",
     "A school orders 138 boxes of 144 pencils and shares them among 27 classes. How many does each class get?": "736",
 }
+
+
+@dataclass(frozen=True)
+class Outcome:
+    total_s: float
+    is_right: bool
+    score_s: float = 0.0
+    is_by_programs: bool = False
+
+    def __str__(self) -> str:
+        return f"{self.total_s:.0f} s, {'right' if self.is_right else 'wrong'}{' by programs' * self.is_by_programs}"
 
 
 def solved(url: str, question: str) -> Any:
@@ -44,27 +63,46 @@ def plain_sample(server: Any, question: str, **changes: int) -> str:
     return str(server.handle_chat_completions(body | changes)["choices"][0]["message"]["content"])
 
 
+def timed_plain(server: Any, question: str, expected: str) -> Outcome:
+    start_s = time.perf_counter()
+    text = plain_sample(server, question)
+    return Outcome(time.perf_counter() - start_s, bool(quorum.grade(text, expected=expected, problem=question)))
+
+
+def timed_solve(url: str, question: str, expected: str) -> Outcome:
+    start_s = time.perf_counter()
+    reply = solved(url, question)
+    total_s = time.perf_counter() - start_s
+    is_right = bool(quorum.grade(reply["answer"], expected=expected, problem=question))
+    return Outcome(total_s, is_right, reply["timings"]["score_s"], reply.get("stage") == "programs")
+
+
+def summary(outcomes: list[Outcome], plain: list[Outcome]) -> dict[str, str]:
+    seconds = [one.total_s for one in outcomes]
+    return {
+        "right": f"{sum(one.is_right for one in outcomes)} of {len(outcomes)}",
+        "by programs": str(sum(one.is_by_programs for one in outcomes)),
+        "seconds": f"{median(seconds):.0f} ({min(seconds):.0f} to {max(seconds):.0f})",
+        "plain samples": f"{sum(seconds) / sum(one.total_s for one in plain):.2f}",
+        "at worst": f"{max(ours / theirs.total_s for ours, theirs in zip(seconds, plain, strict=True)):.2f}",
+        "scoring": f"{sum(one.score_s for one in outcomes) / sum(seconds):.1%}",
+    }
+
+
 def main() -> None:
-    url, plain = options(__doc__, url="http://127.0.0.1:8000").url, started(drafts=False)
-    plain_sample(plain, "Hello", max_tokens=1)  # as in the server, the system prompt is then in the cache
-    plain_s, ours_s, scoring_s = [], [], []
-    for question, expected in QUESTIONS.items():
-        start_s = time.perf_counter()
-        is_plain_right = quorum.grade(plain_sample(plain, question), expected=expected, problem=question)
-        plain_s.append(time.perf_counter() - start_s)
-        reply = solved(url, question)
-        ours_s.append(time.perf_counter() - start_s - plain_s[-1])
-        scoring_s.append(reply["timings"]["score_s"])
-        is_right = quorum.grade(reply["answer"], expected=expected)
-        print(
-            f"{question}\n  llama.cpp: {plain_s[-1]:.0f} s, {'right' if is_plain_right else 'wrong'}; Quorum: "
-            f"{ours_s[-1]:.0f} s, {'right' if is_right else 'wrong'} ({reply['answer']}), "
-            f"{reply['usage']['num_samples']} samples",
-            flush=True,
-        )
-    ratios = [ours / theirs for ours, theirs in zip(ours_s, plain_s, strict=True)]
-    print(f"{fmean(ratios):.2f} times as long on average ({min(ratios):.2f} to {max(ratios):.2f})")
-    print(f"scoring took {sum(scoring_s) / sum(ours_s):.1%} of Quorum's time")
+    args = options(__doc__, url="http://127.0.0.1:8000", cascade_url="http://127.0.0.1:8001")
+    urls, plain = {"make serve": args.url, "cascade": args.cascade_url}, started(drafts=False)
+    plain_sample(plain, "Hello", max_tokens=1)  # all three then have their prompts in the cache
+    for name, url in urls.items():
+        print(f"{name}, first question: {timed_solve(url, *WARM_UP)}", flush=True)
+    everyday = {row.problem: row.expected_answer or "" for row in problems("everyday-test")[:NUM_EVERYDAY]}
+    outcomes: dict[str, list[Outcome]] = {name: [] for name in (PLAIN, *urls)}
+    for question, expected in (QUESTIONS | everyday).items():
+        outcomes[PLAIN].append(timed_plain(plain, question, expected))
+        for name, url in urls.items():
+            outcomes[name].append(timed_solve(url, question, expected))
+        print(question, "; ".join(f"{name}: {done[-1]}" for name, done in outcomes.items()), sep="\n  ", flush=True)
+    print(Table.of([{"asked": name, **summary(done, outcomes[PLAIN])} for name, done in outcomes.items()]))
 
 
 if __name__ == "__main__":
