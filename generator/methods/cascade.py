@@ -102,7 +102,7 @@ def agree(programs: Sequence[Candidate]) -> bool:
 def num_to_draw(programs: Sequence[Candidate]) -> int:
     """The fewest further programs that could agree; 0 if these do, or if trying on is not worth it.
 
-    They only replace programs without an answer. A majority after a dispute is wrong about half the time.
+    They only replace programs without an answer, because a majority after a dispute is often wrong.
     """
     answers = _answers(programs)
     if programs and (_is_disputed(programs) or not answers):

@@ -1,10 +1,10 @@
-"""Twenty questions, each in turn to plain llama.cpp, to `make serve` and to the cascade. Takes two hours on two cores.
+"""Time twenty questions with plain llama.cpp, `make serve` and the cascade, which take turns.
 
 make serve
 quorum serve --generator local --method cascade --port 8001
 python -m lab.benchmarks.bench_questions
 
-The first ten are short and easy to write as programs. The others open the everyday test set of the cascade's study.
+The first ten are short and easy to write as programs. The others come from the cascade's everyday test set.
 """
 
 import json

@@ -81,8 +81,8 @@ def decisions(records: Recorded) -> dict[str, str]:
     grades: dict[str, list[bool]] = {gate: [] for gate in ("agreement", *map(str, TOKEN_PROBS), "three against one")}
     for row, record in records:
         programs = candidates(row, record)
-        voting = [program for program in replayed(programs) if program.answer is not None]
-        if cascade.agree(replayed(programs)):
+        if cascade.agree(drawn := replayed(programs)):
+            voting = [program for program in drawn if program.answer is not None]
             likeliest = max(program.token_prob or 0 for program in voting)
             for gate in ("agreement", *(str(prob) for prob in TOKEN_PROBS if likeliest >= prob)):
                 grades[gate].append(is_right(row, voting[0].answer))
@@ -106,12 +106,13 @@ def simple_gates(records: Recorded) -> dict[str, str]:
 
 
 def tables() -> tuple[Table, Table, Table]:
-    """Of the validation sets: single programs, gates, and the signals that an evaluator would have to beat."""
+    """Single programs, gates, and the signals that an evaluator must beat, on fully recorded validation sets."""
     single, gates, signals = [], [], []
     for name in VALIDATION_SETS:
+        rows = problems(name)
         for way in WAYS:
-            if found := recorded(way, name):
-                records = [(row, found[row.id]) for row in problems(name)]
+            if len(found := recorded(way, name)) == len(rows):
+                records = [(row, found[row.id]) for row in rows]
                 head = {"set": name.removesuffix("-validation"), "programs": way}
                 has_numbers = not name.startswith("other")
                 with_prompt = recorded("prompt", name) if has_numbers and way != "prompt" else {}

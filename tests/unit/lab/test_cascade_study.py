@@ -2,6 +2,7 @@
 
 import hashlib
 
+from lab.studies.cascade import record
 from lab.studies.cascade.problems import DATA
 from lab.studies.cascade.replay import tables
 from lab.studies.cascade.served import comparison
@@ -32,6 +33,15 @@ def test_the_cascade_pays_for_words_only_where_programs_do_not_decide():
     assert (cascade["right, %"], cascade["programs decide"], cascade["wrongly"]) == ("66.7", "2", "1")
     assert cascade["gain"].startswith("-33.3")
     assert cascade["time"] == "0.76"  # three readings of 1, three pairs of programs of 17.2, and one of words of 172
+
+
+def test_a_set_that_is_still_being_recorded_is_left_out(tmp_path, monkeypatch):
+    (tmp_path / "prompt").mkdir()
+    for name, num_lines in (("everyday-validation", None), ("gsm8k-validation", 3)):
+        lines = (DATA / "prompt" / f"{name}.jsonl").read_bytes().splitlines(keepends=True)
+        (tmp_path / "prompt" / f"{name}.jsonl").write_bytes(b"".join(lines[:num_lines]))
+    monkeypatch.setattr(record, "DATA", tmp_path)
+    assert all("everyday" in table and "gsm8k" not in table for table in map(str, tables()))
 
 
 def test_the_study_shows_the_recorded_figures():
