@@ -3,4 +3,4 @@
 from lab.studies.cascade import replay, served
 
 if __name__ == "__main__":
-    print(*replay.tables(), served.table() or "No set has all its solutions in words recorded.", sep="\n\n")
+    print(*replay.tables(), *served.tables(), sep="\n\n")

@@ -3,22 +3,25 @@
 Time is counted in tokens of a sample that runs alone, and given in plain samples.
 """
 
-from collections.abc import Sequence
-from itertools import chain
+from collections.abc import Iterator, Sequence
 from statistics import fmean
 
 import numpy as np
 
-from lab.studies.cascade.problems import TEST_SETS, VALIDATION_SETS, problems
-from lab.studies.cascade.record import WAYS, Record, recorded
-from lab.studies.cascade.replay import batches, candidates, is_right, sure_answer
+from lab.studies.cascade.problems import TEST_SETS, problems
+from lab.studies.cascade.record import Record, recorded
+from lab.studies.cascade.replay import batches, candidates, is_right, one_program, sure_answer
 from lab.studies.recalculation.races import CPU_SLOTS, FURTHER_COST
+from quorum.generator.methods.cascade import MIN_VOTES
 from quorum.problems import ProblemRow
 from quorum.reranking.display.numbers import percent
 from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import gain
 
 READING_COST = 0.5 / 4  # of a character of the question: half a token, for about four characters
+SET_TITLES = dict(zip(TEST_SETS, ("everyday", "not one number", "GSM8K", "MATH"), strict=True))
+METHODS = {"prompt": "cascade", "ssft": "cascade after SSFT"}
+Records = dict[str, Record]  # by the problem's id
 
 
 def batch_time(lengths: Sequence[int]) -> float:
@@ -35,20 +38,18 @@ def programs_time(row: ProblemRow, record: Record) -> float:
     return READING_COST * len(row.problem) + sum(batch_time([c.num_tokens or 0 for c in batch]) for batch in drawn)
 
 
-def comparison(
-    rows: Sequence[ProblemRow], words: dict[str, Record], programs: dict[str, dict[str, Record]]
-) -> list[dict[str, str]]:
-    """A line for words alone, and one for each way to write programs. Records are keyed by the problem's id."""
+def comparison(rows: Sequence[ProblemRow], words: Records, programs: dict[str, Records]) -> list[dict[str, str]]:
+    """A line for words alone, and one for each way to write programs."""
     words_right_P = np.array([is_right(row, words[row.id]["answer"]) for row in rows], dtype=float)
     words_time_P = np.array([words_time(words[row.id]) for row in rows])
     plain_time = fmean(words[row.id]["samples"][0]["num_tokens"] for row in rows)
     lines = [
         {
-            "programs": "none",
+            "method": "default",
             "right, %": percent(words_right_P.mean()),
             "gain": "",
             "programs decide": "",
-            "wrongly": "",
+            "of them wrongly": "",
             "time": f"{words_time_P.mean() / plain_time:.2f}",
         }
     ]
@@ -59,23 +60,39 @@ def comparison(
         time_P = np.array([programs_time(row, records[row.id]) for row in rows]) + ~is_decided_P * words_time_P
         lines.append(
             {
-                "programs": way,
+                "method": METHODS[way],
                 "right, %": percent(right_P.mean()),
                 "gain": gain(right_P, words_right_P),
                 "programs decide": str(is_decided_P.sum()),
-                "wrongly": str((right_P[is_decided_P] == 0).sum()),
+                "of them wrongly": str((right_P[is_decided_P] == 0).sum()),
                 "time": f"{time_P.mean() / plain_time:.2f}",
             }
         )
     return lines
 
 
-def table() -> Table | None:
-    """Of the sets whose solutions in words are all recorded; None if there is none."""
-    lines = []
-    for name in chain(VALIDATION_SETS, TEST_SETS):
+def program_lines(rows: Sequence[ProblemRow], words: Records, programs: dict[str, Records]) -> Iterator[dict[str, str]]:
+    """Single programs, and how words do where programs decide. Only the first two programs are always drawn."""
+    firsts = {
+        way: {key: {"programs": record["programs"][:MIN_VOTES]} for key, record in records.items()}
+        for way, records in programs.items()
+    }
+    for way, records in programs.items():
+        decided = [row for row in rows if sure_answer(candidates(row, records[row.id])) is not None]
+        num_wrong = sum(not is_right(row, words[row.id]["answer"]) for row in decided)
+        with_prompt = {} if way == "prompt" else firsts["prompt"]
+        single = one_program([(row, firsts[way][row.id]) for row in rows], with_prompt)
+        yield {"programs": way, **single, "words wrong where programs decide": f"{num_wrong} of {len(decided)}"}
+
+
+def tables() -> list[Table]:
+    """The whole cascade, and its programs, on the test sets that are fully recorded."""
+    whole, single = [], []
+    for name, title in SET_TITLES.items():
         rows, words = problems(name), recorded("words", name)
-        if len(words) == len(rows):
-            programs = {way: records for way in WAYS if len(records := recorded(way, name)) == len(rows)}
-            lines += [{"set": name, **line} for line in comparison(rows, words, programs)]
-    return Table.of(lines) if lines else None
+        programs = {way: recorded(way, name) for way in METHODS}
+        if all(len(records) == len(rows) for records in (words, *programs.values())):
+            head = {"questions": f"{title}, {len(rows)}"}
+            whole += [head | line for line in comparison(rows, words, programs)]
+            single += [head | line for line in program_lines(rows, words, programs)]
+    return [Table.of(whole), Table.of(single)] if whole else []

@@ -2,10 +2,10 @@
 
 import hashlib
 
-from lab.studies.cascade import record
+from lab.studies.cascade import record, served
 from lab.studies.cascade.problems import DATA
 from lab.studies.cascade.replay import tables
-from lab.studies.cascade.served import comparison
+from lab.studies.cascade.served import comparison, program_lines
 from quorum.problems import ProblemRow
 
 
@@ -30,9 +30,16 @@ def test_the_cascade_pays_for_words_only_where_programs_do_not_decide():
     }
     alone, cascade = comparison(rows, words, {"prompt": written})
     assert (alone["right, %"], alone["time"]) == ("100.0", "1.72")
-    assert (cascade["right, %"], cascade["programs decide"], cascade["wrongly"]) == ("66.7", "2", "1")
+    assert (cascade["right, %"], cascade["programs decide"], cascade["of them wrongly"]) == ("66.7", "2", "1")
     assert cascade["gain"].startswith("-33.3")
     assert cascade["time"] == "0.76"  # three readings of 1, three pairs of programs of 17.2, and one of words of 172
+
+
+def test_a_program_that_replaces_a_broken_one_does_not_count_as_a_single_program():
+    rows = [ProblemRow(id="one", problem="Add 2, 3", expected_answer="5")]
+    written = {"one": programs("answer = 2 + 3", "answer =", "answer = 3 + 2")}
+    (line,) = program_lines(rows, {"one": {"answer": "6"}}, {"prompt": written})
+    assert (line["one program is right"], line["words wrong where programs decide"]) == ("50%", "1 of 1")
 
 
 def test_a_set_that_is_still_being_recorded_is_left_out(tmp_path, monkeypatch):
@@ -42,8 +49,11 @@ def test_a_set_that_is_still_being_recorded_is_left_out(tmp_path, monkeypatch):
         (tmp_path / "prompt" / f"{name}.jsonl").write_bytes(b"".join(lines[:num_lines]))
     monkeypatch.setattr(record, "DATA", tmp_path)
     assert all("everyday" in table and "gsm8k" not in table for table in map(str, tables()))
+    assert served.tables() == []
 
 
 def test_the_study_shows_the_recorded_figures():
     page = (DATA.parent / "README.md").read_text(encoding="utf-8")
-    assert [table for table in map(str, tables()) if table not in page] == []
+    whole, single = served.tables()
+    assert [table for table in map(str, (*tables(), single)) if table not in page] == []
+    assert str(whole) in (DATA.parents[3] / "docs" / "results.md").read_text(encoding="utf-8")
