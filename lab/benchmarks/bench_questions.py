@@ -2,14 +2,16 @@
 
 make serve
 quorum serve --generator local --method cascade --port 8001
-python -m lab.benchmarks.bench_questions
+python -m lab.benchmarks.bench_questions [--skip 12]
 
-The first ten are short and easy to write as programs. The others come from the cascade's everyday test set.
+The first ten are short and easy to write as programs. The others come from the cascade's everyday test set. To continue
+an interrupted run, skip the questions that it has printed.
 """
 
 import json
 import time
 from dataclasses import dataclass
+from itertools import islice
 from statistics import median
 from typing import Any
 from urllib.request import Request, urlopen
@@ -24,7 +26,7 @@ from quorum.models.options import GeneratorOptions
 from quorum.reranking.display.tables import Table
 
 PLAIN, NUM_EVERYDAY = "llama.cpp", 10
-WARM_UP = ("What is 12 * 12?", "144")
+WARM_UP = "What is 12 * 12?"
 QUESTIONS = {
     "A warehouse has 347 pallets with 286 boxes each. 12,480 boxes are shipped. How many are left?": "86762",
     "I invest $2,500 at 4.2%, compounded yearly. How much do I have after 6 years?": "3199.97",
@@ -50,8 +52,8 @@ class Outcome:
         return f"{self.total_s:.0f} s, {'right' if self.is_right else 'wrong'}{' by programs' * self.is_by_programs}"
 
 
-def solved(url: str, question: str) -> Any:
-    body = json.dumps({"question": question}).encode()
+def solved(url: str, question: str, **changes: int) -> Any:
+    body = json.dumps({"question": question, **changes}).encode()
     with urlopen(Request(f"{url}/solve", body, {"content-type": "application/json"})) as response:
         return json.load(response)
 
@@ -90,14 +92,14 @@ def summary(outcomes: list[Outcome], plain: list[Outcome]) -> dict[str, str]:
 
 
 def main() -> None:
-    args = options(__doc__, url="http://127.0.0.1:8000", cascade_url="http://127.0.0.1:8001")
+    args = options(__doc__, url="http://127.0.0.1:8000", cascade_url="http://127.0.0.1:8001", skip=0)
     urls, plain = {"make serve": args.url, "cascade": args.cascade_url}, started(drafts=False)
-    plain_sample(plain, "Hello", max_tokens=1)  # all three then have their prompts in the cache
-    for name, url in urls.items():
-        print(f"{name}, first question: {timed_solve(url, *WARM_UP)}", flush=True)
+    plain_sample(plain, WARM_UP, max_tokens=1)  # all three then have their prompts in the cache
+    for url in urls.values():
+        solved(url, WARM_UP, n=2, max_tokens=1)
     everyday = {row.problem: row.expected_answer or "" for row in problems("everyday-test")[:NUM_EVERYDAY]}
     outcomes: dict[str, list[Outcome]] = {name: [] for name in (PLAIN, *urls)}
-    for question, expected in (QUESTIONS | everyday).items():
+    for question, expected in islice((QUESTIONS | everyday).items(), args.skip, None):
         outcomes[PLAIN].append(timed_plain(plain, question, expected))
         for name, url in urls.items():
             outcomes[name].append(timed_solve(url, question, expected))
