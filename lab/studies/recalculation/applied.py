@@ -5,10 +5,10 @@
 README.md says where the solutions come from, and what a row holds.
 """
 
+import argparse
 import gzip
 import json
 import re
-import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -63,6 +63,8 @@ def measured(name: str, found: Sequence[Outcome]) -> dict[str, str]:
 
 
 if __name__ == "__main__":
-    sets = {path.name.partition(".")[0]: list(outcomes(path)) for path in map(Path, sys.argv[1:])}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("files", type=Path, nargs="+", metavar="FILE")
+    sets = {path.name.partition(".")[0]: list(outcomes(path)) for path in parser.parse_args().files}
     sets["all"] = [outcome for found in sets.values() for outcome in found]
     print(Table.of(measured(name, found) for name, found in sets.items()))
