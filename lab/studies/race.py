@@ -13,7 +13,7 @@ the planner's pick, by interpolation between their thresholds and sizes.
 right on a machine that is otherwise idle.
 """
 
-import sys
+import argparse
 import time
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -213,5 +213,7 @@ def _text(candidate: Candidate, num_tokens: int) -> str:
 
 if __name__ == "__main__":
     tables = {"savings": savings_table, "unseen": unseen_table, "live": live_table}
-    for line in tables[sys.argv[1] if sys.argv[1:] else "savings"]():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("table", nargs="?", choices=tables, default="savings")
+    for line in tables[parser.parse_args().table]():
         print(line, flush=True)

@@ -5,7 +5,7 @@
 A reranker does not know which model wrote a solution, except in the column that shows what this adds.
 """
 
-import sys
+import argparse
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from unittest.mock import patch
@@ -182,7 +182,12 @@ TABLES: dict[str, Callable[[], Iterator[str]]] = {
 }
 
 if __name__ == "__main__":
-    for wanted in sys.argv[1:] or TABLES:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("tables", nargs="*", metavar="TABLE")  # in Python 3.11, `choices` refuses an empty list
+    names = parser.parse_args().tables
+    if unknown := [name for name in names if name not in TABLES]:
+        parser.error(f"there is no table {unknown[0]!r}; choose from {', '.join(TABLES)}")
+    for wanted in names or TABLES:
         for line in TABLES[wanted]():
             print(line, flush=True)
         print()
