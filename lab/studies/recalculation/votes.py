@@ -3,6 +3,7 @@
 python -m lab.studies.recalculation.votes [FILE ...]
 """
 
+import argparse
 import sys
 from collections.abc import Sequence
 from pathlib import Path
@@ -41,6 +42,8 @@ def measured(name: str, rows: Sequence[Row]) -> dict[str, str]:
 
 
 if __name__ == "__main__":
-    files = {path.name: list(read_rows([path])) for path in map(Path, sys.argv[1:])}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("files", type=Path, nargs="*", metavar="FILE")
+    files = {path.name: list(read_rows([path])) for path in parser.parse_args().files}
     sets = files or {name: recorded_rows(name) for name in ("gsm8k-train", "gsm8k-test", "math-test")}
     print(Table.of(measured(name, rows) for name, rows in sets.items()))
