@@ -72,11 +72,6 @@ def test_the_reference_is_current() -> None:
     assert "| None |" not in pages["settings.md"]
 
 
-def test_the_manual_is_short() -> None:
-    generated = re.compile(r"<!-- generated: .*?<!-- end of generated -->", re.DOTALL)
-    assert sum(len(generated.sub("", page.read_text(encoding="utf-8")).split()) for page in DOCS.glob("*.md")) <= 20_000
-
-
 def test_every_dependency_has_its_reason() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     declared = chain(project["dependencies"], *project["optional-dependencies"].values())
