@@ -8,6 +8,7 @@ from quorum.reranking.estimators.estimates import Metric, PairedComparison
 from quorum.reranking.grading.summary import score_advice
 from quorum.reranking.planning.scoring_costs import scoring_sentence
 from quorum.reranking.report.report import Report
+from quorum.reranking.report.training.text import described_steps
 from quorum.reranking.strategies import VOTE, WEIGHTED_VOTE
 from quorum.samples.fields.parse import shown
 
@@ -22,7 +23,7 @@ def headline(report: Report) -> str:
     """`300 problems, 13 samples each`."""
     fewest, most = report.num_samples["min"], report.num_samples["max"]
     number = f"{fewest:g}" if fewest == most else f"{fewest:g} to {most:g}"
-    step = f"Step {report.training.steps[-1].last_step}: " if report.training else ""
+    step = f"{described_steps(report.training)}: " if report.training else ""
     return f"{step}{counted(report.num_problems, 'problem')}, {number} {'sample' if most == 1 else 'samples'} each"
 
 

@@ -33,6 +33,11 @@ def training_blocks(run: TrainingProgress) -> list[Block]:
     return [_findings(run), _table(run, rows), " ".join(filter(None, notes)), *_mismatches(run)]
 
 
+def described_steps(run: TrainingProgress) -> str:
+    """What the rest of the report is about: `Step 60`."""
+    return f"Step {run.steps[-1].last_step}"
+
+
 def shown_steps(run: TrainingProgress, limit: int) -> list[StepMetrics]:
     """The windows, or evenly spaced steps with the first and the last."""
     rows = run.windows or run.steps
