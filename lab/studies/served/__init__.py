@@ -1,0 +1,1 @@
+"""How often `make serve` is right, and how long it takes."""
