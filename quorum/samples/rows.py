@@ -83,6 +83,7 @@ class ReadCounts:
         num_unfinished: empty rows at the end that a caller left out.
         layouts: field -> column, for each kind of plain table. `unread_columns` are the other columns of the first.
         has_step_scores: whether a solution's score was made of several.
+        why_unmatched: why `--references` left problems without an expected answer, with the remedy.
     """
 
     num_rows: int = 0
@@ -104,6 +105,7 @@ class ReadCounts:
     layouts: list[dict[str, str]] = field(default_factory=list)
     unread_columns: list[str] = field(default_factory=list)
     has_step_scores: bool = False
+    why_unmatched: str = ""
 
     MAX_MESSAGES = 5
 

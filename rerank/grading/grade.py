@@ -1,7 +1,7 @@
 """Turn rows into graded problems: extract answers, cluster them, and find the correct cluster."""
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from typing import TypeVar
@@ -244,6 +244,7 @@ def grade_rows(
     limit: int | None = None,
     judge: Judge | None = None,
     join_copies: bool = True,
+    why_missing: Callable[[], str] = str,
 ) -> Graded:
     """Cluster and grade sampled solutions.
 
@@ -263,6 +264,7 @@ def grade_rows(
         limit: use only this many problems, in the order of their first rows; None for all.
         judge: compares answers with the expected one where Quorum cannot.
         join_copies: see `join_repeats`. Without it, every row keeps its id and its sample index.
+        why_missing: once the rows are read, why `--references` left problems without an expected answer.
 
     Raises:
         InputError: no rows, a problem that cannot be graded, rows that contradict each other, or a row with Python code
@@ -280,7 +282,7 @@ def grade_rows(
         problems = sorted(collected.finish(), key=lambda problem: (natural_order(problem.id), problem.id))
         problems, notes = join_repeats(problems) if join_copies else (problems, [])
         num_problems = len(problems)
-        _check(problems, need_expected=need_expected, skip_unlabelled=skip_unlabelled)
+        _check(problems, need_expected=need_expected, skip_unlabelled=skip_unlabelled, why_missing=why_missing())
         if skip_unlabelled:
             problems = [problem for problem in problems if problem.can_be_graded]
         for problem in problems:
@@ -331,19 +333,28 @@ def check_independent(graded: Graded) -> None:
         )
 
 
-def _check(problems: Sequence[ProblemRows], *, need_expected: bool, skip_unlabelled: bool) -> None:
+def _check(problems: Sequence[ProblemRows], *, need_expected: bool, skip_unlabelled: bool, why_missing: str) -> None:
     if not problems:
         raise InputError("there are no rows. Check the file names.")
-    without = [problem.id for problem in problems if not problem.can_be_graded]
-    if need_expected and without and not (skip_unlabelled and len(without) < len(problems)):
-        leave_out = "leave such problems out with --skip-unlabelled, " if len(without) < len(problems) else ""
-        message = (
-            f"{len(without)} of {len(problems)} problems have no expected_answer, the first is {shown(without[0])}. To "
-            f"fix it, {leave_out}add the field to one row of each problem, or add a grade (`symbolic_correct`) to its "
-            "rows. --references joins expected answers from another file. "
+    without = [problem for problem in problems if not problem.can_be_graded]
+    has_others = len(without) < len(problems)
+    if not need_expected or not without or (skip_unlabelled and has_others):
+        return
+    message = f"{len(without)} of {len(problems)} problems have no expected_answer"
+    if why_missing:
+        message += f": {why_missing}"
+        if has_others:
+            message += " Or leave such problems out with --skip-unlabelled."
+    else:
+        leave_out = "leave such problems out with --skip-unlabelled, " if has_others else ""
+        first = without[0]
+        name = f"{shown(first.text)} (id {shown(first.id)})" if first.text else shown(first.id)
+        message += (
+            f", the first is {name}. To fix it, {leave_out}add the field to one row of each problem, or add a grade "
+            "(`symbolic_correct`) to its rows. --references joins expected answers from another file. "
             "`quorum rerank` chooses answers without grading them."
         )
-        raise NeedsOption(message, ("--skip-unlabelled",)) if leave_out else InputError(message)
+    raise NeedsOption(message, ("--skip-unlabelled",)) if has_others else InputError(message)
 
 
 def _grade(

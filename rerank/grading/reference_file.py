@@ -1,16 +1,19 @@
 """`--references`: join expected answers from a second file, by the question or by id."""
 
 import itertools
-import re
+import os
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from contextlib import closing
 from functools import lru_cache
 from pathlib import Path
 
-from quorum.answers.extract import extract_answer, reference_answer
+from quorum.answers import is_correct
+from quorum.answers.extract import reference_answer
 from quorum.errors import InputError
 from quorum.reranking.display.markup import code
 from quorum.reranking.display.numbers import counted
+from quorum.reranking.grading.reference_index import Match, References
 from quorum.samples.buckets import Placed
 from quorum.samples.fields.columns import NAMES, column_named
 from quorum.samples.fields.parse import parse_object
@@ -20,99 +23,123 @@ from quorum.samples.rows import ReadCounts, Row
 from quorum.samples.steps import step_of
 from quorum.types import Problem
 
-PREFIX = 3  # tokens by which questions are looked up inside a prompt
-_TOKEN = re.compile(r"[A-Za-z]+|\d+(?:[.,]\d+)*|\S")
-_OPERATORS = frozenset("+-*/^×÷")
+_BLANK = frozenset(("", "nan", "null", "n/a", "#n/a"))  # how tables save an empty cell. "None" can be an answer
+MAX_SHOWN = 3  # answers of a conflict
 
-Tokens = tuple[str, ...]
-
-
-class References:
-    """Expected answers by question and by id. Spaces and line breaks in a question do not count."""
-
-    def __init__(self, problems: Iterable[Problem]) -> None:
-        self._by_id: dict[str, Problem] = {}
-        self._answers: dict[Tokens, set[str]] = {}
-        self._lengths: dict[Tokens, set[int]] = {}  # of the questions with a prefix
-        for problem in problems:
-            if problem.expected_answer is not None:
-                self._by_id[problem.id] = problem
-                if tokens := tuple(_TOKEN.findall(problem.text)):
-                    self._answers.setdefault(tokens, set()).add(problem.expected_answer)
-                    self._lengths.setdefault(tokens[:PREFIX], set()).add(len(tokens))
-
-    def find(self, problem_id: str, prompt: str) -> tuple[str, str] | None:
-        """The expected answer, and how it was found.
-
-        Unrelated files share ids such as 0, 1, 2, so an id counts only if the prompt has its question's numbers.
-        """
-        tokens = tuple(_TOKEN.findall(prompt))
-        answers = self._answers.get(tokens) or self._inside(tokens, prompt)
-        if len(answers) == 1:
-            return min(answers), "by the question"
-        known = self._by_id.get(problem_id)
-        if known is None or (prompt and not set(re.findall(r"\d+", known.text)) <= set(re.findall(r"\d+", prompt))):
-            return None
-        return str(known.expected_answer), "by id"
-
-    def _inside(self, tokens: Tokens, prompt: str) -> set[str]:
-        """The answers to the last question in a prompt, unless the prompt answers it, as in a worked example."""
-        spans = [
-            (start + length, length)
-            for start in range(len(tokens))
-            for length in self._lengths.get(tokens[start : start + PREFIX], ())
-            if tokens[start : start + length] in self._answers and _stands_alone(tokens, start, start + length)
-        ]
-        if not spans:
-            return set()
-        end, length = max(spans)
-        answers = self._answers[tokens[end - length : end]]
-        rest = prompt[list(_TOKEN.finditer(prompt))[end - 1].end() :]
-        is_example = any(extract_answer(line, last_number=False) in answers for line in rest.splitlines()[1:-1])
-        return set() if is_example else answers
-
-
-def _stands_alone(tokens: Tokens, start: int, end: int) -> bool:
-    """`2 + 3` is not the question of `2 + 3 + 4`."""
-    if end > len(tokens):
-        return False
-    edges = ((tokens[start], tokens[max(start - 1, 0) : start]), (tokens[end - 1], tokens[end : end + 1]))
-    return not any(own[0].isdigit() and _OPERATORS.intersection(beside) for own, beside in edges)
+Key = tuple[float | None, str]  # a training step and a problem's id
 
 
 class ReferenceJoin:
-    """Gives rows the expected answers of a file, in place of their own, and counts the problems that have none."""
+    """Gives rows the expected answers of a file, in place of their own, and counts the problems that have none.
+
+    Close it in the end.
+
+    Raises:
+        InputError: the file cannot be read, or gives an id different answers.
+    """
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        self._find = lru_cache(maxsize=4096)(References(_problems(path)).find)
-        self._found: dict[tuple[float | None, str], tuple[str, str] | None] = {}
-        self._first_missing = ""
+        self._references = References(_problems(path))
+        self._find = lru_cache(maxsize=4096)(self._references.find)
+        self._matches: dict[Key, Match] = {}
+        self._unchecked: set[Key] = set()  # problems whose rows had no question so far
+        self._replaced: set[str] = set()  # ids of the problems whose own expected answer was another one
+        self._examples: dict[str, tuple[Row, Match]] = {}  # the first problem for each reason against a match
+        self._prompts: set[str] = set()  # two, to tell a question from the lines that all prompts start with
+        if conflict := self._references.conflicting_id():
+            self.close()
+            raise InputError(
+                f"{path} gives the id {code(conflict[0])} different answers: {_listed(conflict[1])}. Keep one row for "
+                "each id."
+            )
+
+    def close(self) -> None:
+        self._references.close()
 
     def __call__(self, row: Row) -> Row:
         key = step_of(row), row.id
-        if self._found.get(key) is None and (row.problem or key not in self._found):
-            self._found[key] = self._find(row.id, row.problem)
-        if (found := self._found[key]) is None:
-            self._first_missing = self._first_missing or row.problem[-80:] or row.id
+        if key not in self._matches or (key in self._unchecked and row.problem):
+            self._look_up(key, row)
+        answer, own = self._matches[key].answer, row.expected_answer
+        if answer is None or answer == own:
             return row
-        return row.model_copy(update={"expected_answer": found[0]})
+        if own and row.id not in self._replaced and not is_correct(own, problem=row.problem, expected=answer):
+            self._replaced.add(row.id)
+        return row.model_copy(update={"expected_answer": answer})
 
-    def note(self) -> str:
-        """What was joined. Raises InputError if nothing was."""
-        ways = Counter(way for _, way in {(name, found and found[1]) for (_, name), found in self._found.items()})
-        num_missing, example = ways.pop(None, 0), code(self._first_missing)
-        if num_missing and not ways:
+    def _look_up(self, key: Key, row: Row) -> None:
+        """Not every row of a problem needs to have its question, so the first one may be joined by its id alone."""
+        match, earlier = self._find(row.id, row.problem), self._matches.get(key, Match())
+        if earlier.answer is not None and not is_correct(match.answer, problem="", expected=earlier.answer):
             raise InputError(
-                f"{self._path} has no expected answer for any question or id of the samples, such as {example}. Name "
-                "the problems that were sampled with --references."
+                f"{self._path} has the id {code(row.id)} for another question than {code(row.problem)}. Give "
+                "--references the problems that were sampled."
             )
-        joined = " and ".join(f"{counted(number, 'problem')} {way}" for way, number in sorted(ways.items()))
-        missing = (
-            f" **No match for {counted(num_missing, 'problem')}**, such as {example}. These keep their own reference "
-            "or grade, if they have one."
-        )
-        return f"Joined expected answers from {code(self._path.name)} to {joined}.{missing * bool(num_missing)}"
+        self._matches[key] = match if earlier.answer is None else earlier
+        self._unchecked.discard(key)
+        if not row.problem:
+            self._unchecked.add(key)
+        elif len(self._prompts) < 2:
+            self._prompts.add(row.problem)
+        if match.answer is None:
+            self._examples.setdefault(_reason(match), (row, match))
+
+    def finish(self, counts: ReadCounts) -> None:
+        """Note in `counts` what was joined, and why not the rest.
+
+        Raises:
+            InputError: nothing was joined.
+        """
+        ways = {(problem_id, match.way) for (_, problem_id), match in self._matches.items()}
+        num_by_way = Counter(way for _, way in ways if way is not None)
+        num_missing = len(ways) - num_by_way.total()
+        if num_missing and not num_by_way:
+            raise InputError(f"{self._path} matches none of the samples' problems. {self._why_missing()}")
+        joined = " and ".join(f"{counted(number, 'problem')} {way}" for way, number in sorted(num_by_way.items()))
+        sentences = [f"Joined expected answers from {code(self._path.name)} to {joined}."]
+        if self._replaced:
+            sentences.append(f"**They differ from the samples' own for {counted(len(self._replaced), 'problem')}.**")
+        if num_missing:
+            counts.why_unmatched = f"{self._path} has no match for them. {self._why_missing()}"
+            sentences.append(f"**No match for {counted(num_missing, 'problem')}.** {self._why_missing()}")
+            sentences.append("Unmatched problems keep their own reference or grade, if they have one.")
+        counts.add_notes([" ".join(sentences)])
+
+    def _why_missing(self) -> str:
+        """An example of each reason, with its remedy."""
+        reasons = {_reason(match) for match in self._matches.values() if match.answer is None}
+        return " ".join(self._explained(*example) for reason, example in self._examples.items() if reason in reasons)
+
+    def _explained(self, row: Row, match: Match) -> str:
+        if not row.problem:
+            return f"The file has no answer for the id {code(row.id)}. Add one, or add the question to the samples."
+        question = code(self._own_lines(row.problem))
+        if match.conflict:
+            return f"The file gives {question} different answers: {_listed(match.conflict)}. Keep one."
+        if match.other_question:
+            return (
+                f"The id {code(row.id)} asks {question} in the samples, but {code(match.other_question)} in the file. "
+                "Use the problems that were sampled. To join by id anyway, as for a translation, use a table with only "
+                "ids and answers."
+            )
+        return f"The file has no answer for {question}. Add one, or use the problems that were sampled."
+
+    def _own_lines(self, prompt: str) -> str:
+        """A prompt without the instructions and examples that another one starts with too."""
+        other = min(self._prompts - {prompt}, default="")
+        shared = os.path.commonprefix([prompt, other])
+        return prompt[shared.rfind("\n") + 1 :].strip() or prompt
+
+
+def _reason(match: Match) -> str:
+    if match.conflict:
+        return "conflict"
+    return "other question" if match.other_question else "absent"
+
+
+def _listed(answers: Iterable[str]) -> str:
+    return " and ".join(map(code, itertools.islice(answers, MAX_SHOWN)))
 
 
 def with_references(rows: Iterable[Row], path: str | Path | None, counts: ReadCounts) -> Iterator[Row]:
@@ -120,16 +147,16 @@ def with_references(rows: Iterable[Row], path: str | Path | None, counts: ReadCo
     if path is None:
         yield from rows
         return
-    join = ReferenceJoin(Path(path))
-    yield from map(join, rows)
-    counts.add_notes([join.note()])
+    with closing(ReferenceJoin(Path(path))) as join:
+        yield from map(join, rows)
+        join.finish(counts)
 
 
 def placed_with_references(rows: Iterable[Placed], path: Path, counts: ReadCounts) -> Iterator[Placed]:
     """The same for rows with their places."""
-    join = ReferenceJoin(path)
-    yield from ((join(row), place) for row, place in rows)
-    counts.add_notes([join.note()])
+    with closing(ReferenceJoin(path)) as join:
+        yield from ((join(row), place) for row, place in rows)
+        join.finish(counts)
 
 
 def _problems(path: Path) -> Iterator[Problem]:
@@ -142,8 +169,16 @@ def _problems(path: Path) -> Iterator[Problem]:
     ids, answers = (column_named(NAMES[field], first) for field in ("id", "expected_answer"))
     if ids is None or answers is None or column_named(QUESTIONS, first):
         records.close()
-        yield from (Problem(row.id, row.problem, row.expected_answer) for row in read_problems([path]))
+        yield from (Problem(row.id, row.problem, _filled(row.expected_answer)) for row in read_problems([path]))
         return
     for record in itertools.chain([first], records):
-        if answer := as_text(record.get(answers)):
-            yield Problem(str(as_text(record.get(ids))), "", reference_answer(str(answer)))
+        problem_id = _filled(record.get(ids))
+        if problem_id is not None:
+            yield Problem(problem_id, "", reference_answer(_filled(record.get(answers))))
+
+
+def _filled(cell: object) -> str | None:
+    """The text of a cell; None if it is blank."""
+    value = as_text(cell)
+    text = "" if value in (None, []) else str(value).strip()
+    return None if text.casefold() in _BLANK else text
