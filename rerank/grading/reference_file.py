@@ -1,7 +1,6 @@
 """`--references`: join expected answers from a second file, by the question or by id."""
 
 import itertools
-import os
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import closing
@@ -128,8 +127,9 @@ class ReferenceJoin:
     def _own_lines(self, prompt: str) -> str:
         """A prompt without the instructions and examples that another one starts with too."""
         other = min(self._prompts - {prompt}, default="")
-        shared = os.path.commonprefix([prompt, other])
-        return prompt[shared.rfind("\n") + 1 :].strip() or prompt
+        pairs = itertools.zip_longest(prompt.splitlines(), other.splitlines())
+        own = itertools.dropwhile(lambda pair: pair[0] == pair[1], pairs)
+        return "\n".join(line for line, _ in own if line) or prompt
 
 
 def _reason(match: Match) -> str:

@@ -125,7 +125,7 @@ def test_without_expected_answers() -> None:
     rows = [row("a", 0), row("b", 0, expected_answer=None), row("c", 0, expected_answer=None)]
     with pytest.raises(
         InputError,
-        match=r'2 of 3 problems .*, first is "Question b\?" \(id "b"\)\. .* --skip-unlabelled, add .*`symbolic_correct`',
+        match=r'2 of 3 problems .* is "Question b\?" \(id "b"\)\. .* --skip-unlabelled, add .*`symbolic_correct`',
     ):
         grade(rows)
     assert [p.correct for p in grade(rows, need_expected=False).problems] == [0, None, None]
