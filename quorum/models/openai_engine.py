@@ -11,7 +11,8 @@ from functools import cached_property
 from queue import Empty, SimpleQueue
 from typing import Any, TypeVar
 
-from quorum.errors import InputError
+from quorum.errors import InputError, Unavailable
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.caller import check_caller
 from quorum.models.protocols import Completion, ErrorReply, Request, SamplingParams
 from quorum.models.remote.draw import ServerDraw, Shared
@@ -30,7 +31,7 @@ SHORT_PROMPT = "1"  # fits into any context
 Result = TypeVar("Result")
 
 
-class OpenAIEngine:
+class OpenAIEngine(BaseSampler):
     """Samples completions from a remote model and scores labels. Any number of threads may call it.
 
     Args:
@@ -42,7 +43,7 @@ class OpenAIEngine:
             server has one random state for all requests, as `transformers serve` does.
     """
 
-    has_slots = True
+    has_slots = draws_in_tasks = has_server = forwards = calls_tools = True
 
     def __init__(
         self,
@@ -69,9 +70,29 @@ class OpenAIEngine:
         """Whether at least one server is reachable now."""
         return any(run_all(server.is_up() for server in self._pool.servers))
 
-    def token_limit(self, params: SamplingParams) -> int | None:
+    @property
+    def chat(self) -> bool:
+        """Whether prompts go through a chat template. Until a request has shown that there is none, they do."""
+        return all(server.chat for server in self._pool.servers)
+
+    @cached_property
+    def max_concurrent(self) -> int | None:
+        """The slots of all servers; None if one of them has hundreds, or does not say, or cannot be reached."""
+        counts = run_all(_if_answered(server.num_slots()) for server in self._pool.servers)
+        return sum(count or 0 for count in counts) if all(counts) else None
+
+    @cached_property
+    def is_slow(self) -> bool:
+        """Whether each server is slow by its own timings."""
+        return all(run_all(_if_answered(server.is_slow()) for server in self._pool.servers))
+
+    def does_reason(self, params: SamplingParams, *, system: str | None = None) -> bool:
+        """See `ModelServer.does_reason`."""
+        return run(self._pool.request(lambda server: server.does_reason(params, system)))
+
+    def token_limit(self, params: SamplingParams, *, system: str | None = None) -> int | None:
         """The `max_tokens` that samples with these parameters are sent with; None if only the context limits them."""
-        return params.max_tokens or run(self._pool.request(lambda server: server.token_limit(params)))
+        return params.max_tokens or run(self._pool.request(lambda server: server.token_limit(params, system)))
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         """Yield one completion per seed as the server returns them. Sends greedy requests only once.
@@ -104,11 +125,11 @@ class OpenAIEngine:
                     yield replace(completion, sample=sample, is_prompt_shared=True)
 
     def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
-        """See `DrawsInTasks`."""
+        """See `BaseSampler`."""
         return ServerDraw(self._shared, request, sample, params)
 
     def forward(self, body: Mapping[str, Any], slots: Slots | None = None) -> Generator[dict[str, Any], None, None]:
-        """See `Forwarder`. The request waits for a connection as a sample does, and a rate limit slows both down."""
+        """See `BaseSampler`. The request waits for a connection as a sample does, and a rate limit slows both down."""
         arrived: SimpleQueue[dict[str, Any] | None] = SimpleQueue()
         future = submit(self._forward(body, arrived.put))
         future.add_done_callback(lambda _: arrived.put(None))
@@ -220,3 +241,10 @@ class OpenAIEngine:
                 "log-probabilities, such as vLLM, or an evaluator's folder."
             )
         return logprob
+
+
+async def _if_answered(asking: Awaitable[Result]) -> Result | None:
+    """None if the server does not answer. The first sample then reports that, after its retries."""
+    with contextlib.suppress(Unavailable):
+        return await asking
+    return None

@@ -18,9 +18,11 @@ from quorum.models.remote.errors import InvalidReply, invalid_reply, translated
 
 USUAL_URL = "Most URLs end in /v1, such as http://127.0.0.1:8000/v1."
 MAX_SUGGESTED = 8  # names of models in an error
-LLAMA_CPP = "llamacpp"
+LLAMA_CPP, LM_STUDIO, VLLM, SGLANG = "llamacpp", "organization_owner", "vllm", "sglang"  # `owned_by` of their models
+OLLAMA = "ollama"
 NUM_CONNECTIONS = 16
-NUM_CONNECTIONS_OF = {"vllm": 512, "sglang": 512}  # these run hundreds of requests at once, and queue the rest
+MANY_CONNECTIONS = 512  # vLLM and SGLang run hundreds of requests at once, and queue the rest
+OLLAMA_SLOTS, LM_STUDIO_SLOTS = 1, 4  # their defaults; their lists of models do not say
 _ENDPOINT = re.compile(r"(/(chat/)?completions|/models)?/*$")
 
 Result = TypeVar("Result")
@@ -51,15 +53,17 @@ class ServerKind:
     """How to use a server.
 
     Attributes:
+        name: one of those above; None for any other server.
         num_connections: the number of samples at a time that keeps it busy.
+        num_slots: how many samples it writes at once; None if hundreds, or if that is unknown.
         max_choices: how many samples may share a request; see `StreamReader`.
-        is_ollama: it has Ollama's own API.
         takes_raw: it is known to pass a plain prompt to the model unchanged.
     """
 
+    name: str | None = None
     num_connections: int = NUM_CONNECTIONS
+    num_slots: int | None = None
     max_choices: int = 1
-    is_ollama: bool = False
     takes_raw: bool = False
 
 
@@ -108,12 +112,15 @@ class Identity:
         if LLAMA_CPP in owners:
             await self.check_model()
             num_slots = await self._num_slots()
-            return ServerKind(num_slots or NUM_CONNECTIONS, max_choices=num_slots or 1, takes_raw=True)
-        num_connections = max(NUM_CONNECTIONS_OF.get(owner, NUM_CONNECTIONS) for owner in owners or {""})
-        is_hosted = self._url.startswith("https:")
-        is_ollama = OLLAMA_OWNER in owners if is_hosted else OLLAMA_GREETING in str(await self._optional("/"))
-        takes_raw = bool(owners & {"vllm", "sglang"}) or (is_ollama and not is_hosted)
-        return ServerKind(num_connections, is_ollama=is_ollama, takes_raw=takes_raw)
+            return ServerKind(LLAMA_CPP, num_slots or NUM_CONNECTIONS, num_slots, num_slots or 1, takes_raw=True)
+        for name in (VLLM, SGLANG):
+            if name in owners:
+                return ServerKind(name, MANY_CONNECTIONS, takes_raw=True)
+        if self._url.startswith("https:"):  # a hosted service
+            return ServerKind(OLLAMA if OLLAMA_OWNER in owners else None)
+        if OLLAMA_GREETING in str(await self._optional("/")):
+            return ServerKind(OLLAMA, num_slots=OLLAMA_SLOTS, takes_raw=True)
+        return ServerKind(LM_STUDIO, num_slots=LM_STUDIO_SLOTS) if LM_STUDIO in owners else ServerKind()
 
     async def check_model(self) -> None:
         """Raise InputError if the server lists its models, and this one is not among them."""
@@ -143,6 +150,14 @@ class Identity:
         reply = await self._optional("/tokenize", body)
         tokens = reply.get("token_strs") if isinstance(reply, dict) else None
         return final_marker("".join(tokens or ()).replace("Ċ", "\n")) == "opens"  # the tokenizer's line break
+
+    async def tokens_per_s(self, num_tokens: int) -> float | None:
+        """How fast llama.cpp writes one text, by its own clock, which leaves out the wait for a slot."""
+        body = {"model": await self.model(), "prompt": "1, 2, 3,", "n_predict": num_tokens, "ignore_eos": True}
+        reply = await self._optional("/completion", body)
+        timings = reply.get("timings") if isinstance(reply, dict) else None
+        speed = timings.get("predicted_per_second") if isinstance(timings, dict) else None
+        return speed if isinstance(speed, int | float) else None
 
     async def _num_slots(self) -> int | None:
         """How many samples llama.cpp draws at once."""

@@ -28,7 +28,7 @@ from quorum.models.remote.errors import (
     message,
     translated_errors,
 )
-from quorum.models.remote.identity import USUAL_URL, Identity, Once, ServerKind, base_url
+from quorum.models.remote.identity import LLAMA_CPP, OLLAMA, USUAL_URL, Identity, Once, ServerKind, base_url
 from quorum.models.remote.reading import NO_FINISH, StreamReader
 from quorum.models.remote.replies import Reply, TokenLogprob, finish_reason_of, is_aborted, read_reply
 from quorum.models.remote.stream import DONE, ReplyStream, events_of, is_stream
@@ -38,7 +38,11 @@ NO_SEED = "so another run gives other samples. An interrupted run keeps its fini
 IGNORES_SEED = f"the server ignores `seed`, {NO_SEED} SGLang needs --enable-deterministic-inference."
 SHORT_REQUEST = Request("Invent a short math problem.", (0,))
 NUM_PROBE_TOKENS = 8
+EASY_QUESTION = "Tom has 2 apples and buys 3 more. How many apples does he have?"
+NUM_TRIAL_TOKENS = 512  # a model that needs more for that question reasons
+SLOW_TOKENS_PER_S = 40.0  # of one sample. Batches triple that at best on a laptop, so 32 samples take over a minute
 HEALTH_TIMEOUT_S = 5.0
+UNIDENTIFIED = ServerKind(num_connections=1)
 _BY_VALUE = frozenset(("temperature", "top_p", "top_k", "min_p", "presence_penalty"))  # may be refused for a value
 _NO_MODEL = re.compile(r"not a valid model|model .*(not exist|not found)", re.IGNORECASE)
 
@@ -73,25 +77,31 @@ class ModelServer:
         self.model = self._identity.model
         self._reader = StreamReader(self._connection)
         self._num_connections = num_connections
-        self._kind: ServerKind | None = None
+        self._kind = UNIDENTIFIED
         self._sampling = Dialect(chat=chat is not False, may_switch=chat is None)
         # Label requests start with plain text: evaluators are trained on it, and only this endpoint echoes prompts.
         self._scoring = Dialect(chat=chat is True, may_switch=chat is None)
         self._refused: dict[str, float] = {}  # the last value that the server has refused, for fields in _BY_VALUE
         self._announced: frozenset[str] = frozenset()
         self._identified: Once[ServerKind] = Once()
-        self._reasons: Once[bool] = Once()
+        self._probed: Once[bool] = Once()
+        self._tried: Once[bool] = Once()
+        self._reasons = False
         self._opens_thinking: Once[bool] = Once()
 
     @property
     def num_connections(self) -> int:
         """How many samples may run at once; one until the server is identified."""
-        return self._num_connections or (self._kind.num_connections if self._kind else 1)
+        return self._num_connections or self._kind.num_connections
 
     @property
     def heard_s(self) -> float:
         """When a stream last sent something, by `time.monotonic`."""
         return self._reader.heard_s
+
+    @property
+    def chat(self) -> bool:
+        return self._sampling.chat
 
     @property
     def labels_use_chat(self) -> bool:
@@ -104,11 +114,11 @@ class ModelServer:
     @property
     def counts_seeds_up(self) -> bool:
         """Whether samples can share a request if their seeds are consecutive."""
-        return self._kind is not None and self._kind.max_choices > 1
+        return self._kind.max_choices > 1
 
     async def identify(self) -> None:
         """Find out the kind of server, before any other request; see `Identity.kind`."""
-        if self._kind is None:
+        if self._kind is UNIDENTIFIED:
             self._kind = await self._identified.get(self._identity.kind)
             self._reader.max_choices = self._kind.max_choices
 
@@ -124,11 +134,39 @@ class ModelServer:
             return self.heard_s > begun_s
         return True
 
-    async def token_limit(self, params: SamplingParams) -> int | None:
+    async def num_slots(self) -> int | None:
+        """See `ServerKind`."""
+        await self.identify()
+        return self._kind.num_slots
+
+    async def is_slow(self) -> bool:
+        """Whether the server's own timings of a few tokens are slow. Only llama.cpp is asked for them."""
+        await self.identify()
+        if self._kind.name != LLAMA_CPP:
+            return False
+        speed = await self._identity.tokens_per_s(NUM_PROBE_TOKENS)
+        return speed is not None and speed < SLOW_TOKENS_PER_S
+
+    async def does_reason(self, params: SamplingParams, system: str | None = None) -> bool:
+        """Whether the model thinks before it answers. The first answer is kept.
+
+        If its first tokens do not show it, a whole reply may: some servers hide the reasoning, and some templates open
+        it, so that its start has no tag. llama.cpp and Ollama do neither.
+        """
+        await self._probe(params, system)
+        if self.chat and not self._reasons and self._kind.name not in (LLAMA_CPP, OLLAMA):
+            self._reasons = await self._tried.get(lambda: self._reasons_in_reply(params, system))
+        return self.chat and self._reasons
+
+    async def token_limit(self, params: SamplingParams, system: str | None = None) -> int | None:
         """The `max_tokens` that samples get. Without one in `params`, it depends on whether the model reasons."""
-        is_unknown = params.max_tokens is None and self._sampling.chat
-        reasons = is_unknown and await self._reasons.get(lambda: self._does_reason(params))
-        return params.token_limit(is_chat=self._sampling.chat, reasons=reasons)
+        if params.max_tokens is None:
+            await self._probe(params, system)
+        return params.token_limit(is_chat=self.chat, reasons=self.chat and self._reasons)
+
+    async def _probe(self, params: SamplingParams, system: str | None) -> None:
+        if self.chat and await self._probed.get(lambda: self._reasons_at_once(params, system)):
+            self._reasons = True
 
     async def complete(
         self, request: Request, params: SamplingParams, *, seed: int, stream: ReplyStream | None = None
@@ -142,7 +180,7 @@ class ModelServer:
             RequestRejected: the server rejects this request, for example because the prompt is too long.
             QuorumError: the server does not answer, or it rejects all requests.
         """
-        if request.is_raw and not (self._kind and self._kind.takes_raw):
+        if request.is_raw and not self._kind.takes_raw:
             raise RequestRejected(f"{self.url}: {NO_RAW_PROMPT}")
         limit = await self.token_limit(params)
         try:
@@ -186,7 +224,7 @@ class ModelServer:
         return reply.tokens[: reply.num_prompt_tokens] if is_echo else ()
 
     async def forward(self, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]) -> None:
-        """Pass a chat request on, and hand over its reply or the events of its stream; see `Forwarder`."""
+        """Pass a chat request on, and hand over its reply or the events of its stream; see `BaseSampler`."""
         url, body = f"{self.url}/chat/completions", {**body, "model": await self.model()}
         if "max_tokens" in body and "max_tokens" in self._sampling.renamed:
             body.setdefault(OTHER_NAMES["max_tokens"], body.pop("max_tokens"))
@@ -282,16 +320,16 @@ class ModelServer:
             raise error
         return corrected
 
-    async def _does_reason(self, params: SamplingParams) -> bool:
+    async def _reasons_at_once(self, params: SamplingParams, system: str | None) -> bool:
         """Whether the model thinks before it answers. The first tokens of any text show it, or that there are none.
 
         Two such texts also show whether the server uses the seed. OpenAI's reasoning models reject so few tokens, which
         is an answer too.
         """
-        short = replace(params, temperature=1.0)
+        request, short = _with_system(SHORT_REQUEST.prompt, system), replace(params, temperature=1.0)
         try:
-            first, dialect = await self._complete(SHORT_REQUEST, short, seed=0, limit=NUM_PROBE_TOKENS)
-            second, _ = await self._complete(SHORT_REQUEST, short, seed=0, limit=NUM_PROBE_TOKENS)
+            first, dialect = await self._complete(request, short, seed=0, limit=NUM_PROBE_TOKENS)
+            second, _ = await self._complete(request, short, seed=0, limit=NUM_PROBE_TOKENS)
         except RequestRejected:
             self._reader.thinks_in_silence = True
             return True
@@ -302,6 +340,15 @@ class ModelServer:
         self._reader.thinks_in_silence |= is_silent
         return bool(first.reasoning or first.num_reasoning_tokens) or is_silent
 
+    async def _reasons_in_reply(self, params: SamplingParams, system: str | None) -> bool:
+        """Whether the reply to an easy question has reasoning, or is too long to have none."""
+        request = _with_system(EASY_QUESTION, system)
+        try:
+            reply, _ = await self._complete(request, params, seed=0, limit=NUM_TRIAL_TOKENS, stream=ReplyStream())
+        except RequestRejected:  # the context is too small for reasoning
+            return False
+        return bool(reply.reasoning or reply.num_reasoning_tokens) or finish_reason_of(reply) == "length"
+
     async def _send(self, path: str, body: dict[str, Any], stream: ReplyStream | None = None) -> Reply:
         """Send a request once.
 
@@ -310,7 +357,7 @@ class ModelServer:
             Unavailable: it does not answer, or its reply is not a finished completion.
         """
         url, request = self.url + path, {"model": await self.model(), **body}
-        is_ollama = self._kind is not None and self._kind.is_ollama
+        is_ollama = self._kind.name == OLLAMA
         if is_ollama and not needs_openai_api(request):
             path, request = ollama_request(request)
             url = self._identity.root + path
@@ -331,3 +378,7 @@ class ModelServer:
         if is_aborted(reply):
             raise Unavailable(f"{self.url}: the server gave up on a text ({reply.finish_reason!r}). Check its log.")
         return reply
+
+
+def _with_system(question: str, system: str | None) -> Request:
+    return Request(question, (0,), (("system", system), ("user", question)) if system else ())
