@@ -4,6 +4,8 @@ A few samples run at a time, and a finished one is replaced at once. The lead is
 that of the second, in votes of average weight. The lead that ends the race falls to 0 as the samples are used up, so a
 problem on which the model never agrees ends early too.
 
+Where samples are slow, a race needs no lead: it ends as soon as the best answer has two votes (`AgreementRace`).
+
 There is no guarantee. Short solutions finish first, so they count for more than in a full vote.
 
 The solver uses `Race`. The replay in `timeline.py` computes the same leads for many races at once.
@@ -14,6 +16,8 @@ from typing import Literal
 
 DEFAULT_LEAD = 3.0
 DEFAULT_SLOTS = 8
+AGREE = 0.0  # the lead of an `AgreementRace`, which users write as `race:agree`
+MIN_AGREEING = 2
 ROUNDING = 1e-9
 
 
@@ -75,3 +79,40 @@ class Race:
         if self.num_finished >= self._budget:
             return "budget"
         return "settled" if self.lead >= self.needed - ROUNDING else None
+
+
+class AgreementRace(Race):
+    """A race that ends once the answer with the largest total has two votes, however low they score.
+
+    Only the order of the answers counts, so a weight may come later than its sample, or never.
+    """
+
+    def __init__(self, *, budget: int) -> None:
+        super().__init__(AGREE, budget=budget)
+
+    def add(self, label: int | None, weight: float = 1.0, score: float | None = None) -> None:
+        self.num_finished += 1
+        if label is not None:
+            self._sizes[label] += 1
+            self.add_weight(label, weight)
+
+    def add_weight(self, label: int, weight: float) -> None:
+        """Add the weight of a sample that was counted without it."""
+        self.totals[label] = self.totals.get(label, 0.0) + weight
+        self.leader = max(self.totals, key=self._standing)
+
+    def _standing(self, label: int) -> tuple[int, int]:
+        """As in the strategies, the number of votes breaks a tie."""
+        return round(self.totals[label] / ROUNDING), self._sizes[label]
+
+    @property
+    def lead(self) -> float:
+        """The votes of the first answer; 0 while another one is level with it."""
+        standings = sorted(map(self._standing, self.totals), reverse=True)
+        if not standings or standings[0] in standings[1:]:
+            return 0.0
+        return float(self._sizes[self.leader])
+
+    @property
+    def needed(self) -> float:
+        return float(MIN_AGREEING)

@@ -20,7 +20,7 @@ from quorum.answers import cluster
 from quorum.errors import InputError, unknown
 from quorum.reranking.stopping.bets import Bets, BoolArray, IntArray
 from quorum.reranking.stopping.monitor import Criterion, RaceMonitor, Reason, StoppingMonitor
-from quorum.reranking.stopping.race import DEFAULT_LEAD, DEFAULT_SLOTS, Race
+from quorum.reranking.stopping.race import AGREE, DEFAULT_LEAD, DEFAULT_SLOTS, AgreementRace, Race
 from quorum.reranking.strategies import STRATEGIES, VOTE, find_strategy
 from quorum.types import FloatArray
 
@@ -146,33 +146,48 @@ class Budget(StopRule):
 
 @dataclass(frozen=True)
 class RaceRule(StopRule):
-    """Runs `slots` samples at a time, and stops when one answer leads by `lead` votes; see `race.py`."""
+    """Runs `slots` samples at a time, and stops when one answer leads by `lead` votes; see `race.py`.
+
+    With the lead `AGREE`, it stops when the best answer has two votes.
+    """
 
     lead: float = DEFAULT_LEAD
     slots: int = DEFAULT_SLOTS
     example, needs_vote, counts_in_order = "race", True, False
 
+    def __str__(self) -> str:
+        return f"race:agree:{self.slots}" if self.lead == AGREE else super().__str__()
+
     @classmethod
     def parse(cls, text: str) -> Self:
-        _, *numbers = text.split(":")
+        _, *parts = text.split(":")
         with contextlib.suppress(ValueError):
-            lead = float(numbers[0]) if numbers else DEFAULT_LEAD
-            slots = int(numbers[1]) if len(numbers) > 1 else DEFAULT_SLOTS
-            if len(numbers) <= 2 and 0 < lead < inf and 1 <= slots <= MAX_SLOTS:
-                return cls(lead, slots)
+            slots = int(parts[1]) if len(parts) > 1 else DEFAULT_SLOTS
+            if len(parts) <= 2 and 1 <= slots <= MAX_SLOTS:
+                if parts[:1] == ["agree"]:
+                    return cls(AGREE, slots)
+                lead = float(parts[0]) if parts else DEFAULT_LEAD
+                if 0 < lead < inf:
+                    return cls(lead, slots)
         raise InputError(
             f"a race takes the lead that ends it, above 0, and 1 to {MAX_SLOTS:,} samples at a time; got {text!r}. "
-            f"Write race, race:{DEFAULT_LEAD:g} or race:{DEFAULT_LEAD:g}:{DEFAULT_SLOTS}."
+            f"Write race, race:{DEFAULT_LEAD:g} or race:{DEFAULT_LEAD:g}:{DEFAULT_SLOTS}, or race:agree:2 to stop "
+            "once the best answer has two votes."
         )
 
     def start(self, *, strategy: str, budget: int, min_score: float = 0.0, **options: Any) -> StoppingMonitor:
         self.check(strategy)
         race = Race(self.lead, budget=budget, min_score=min_score)
+        if self.lead == AGREE:
+            race = AgreementRace(budget=budget)
         return RaceMonitor(race, self.slots, strategy=strategy, budget=budget)
 
     @property
     def claim(self) -> str:
-        return "one answer reached the lead that ends the race. A race has no guarantee, and favours short solutions"
+        reached = "one answer reached the lead that ends the race"
+        if self.lead == AGREE:
+            reached = "the best answer had two votes"
+        return f"{reached}. A race has no guarantee, and favours short solutions"
 
 
 @dataclass(frozen=True)

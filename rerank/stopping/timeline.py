@@ -14,7 +14,7 @@ import numpy as np
 
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.stopping.bets import BoolArray, IntArray
-from quorum.reranking.stopping.race import ROUNDING
+from quorum.reranking.stopping.race import AGREE, MIN_AGREEING, ROUNDING
 from quorum.reranking.stopping.replay import random_orders
 from quorum.types import FloatArray
 
@@ -94,10 +94,13 @@ class Games:
         weights_QN = np.ones(arrival_QN.shape) if weights is None else self._ordered(weights)
         arriving = np.arange(len(arrival_QN))[:, None], arrival_QN
         labels_QN, weights_QN = self._labels_QN[arriving].astype(np.int64), weights_QN[arriving]
-        counts_QN = self._voters(min_score)[arriving] if min_score else labels_QN >= 0
         finished_N = np.arange(1, self.budget + 1)
-        needed_N = lead * (1 - finished_N / (budget or self.budget))
-        is_over_QN = _leads(labels_QN, weights_QN, counts_QN, needs_two=min_score > 0) >= needed_N - ROUNDING
+        if lead == AGREE:
+            is_over_QN = _votes_of_leader(labels_QN, weights_QN) >= MIN_AGREEING
+        else:
+            counts_QN = self._voters(min_score)[arriving] if min_score else labels_QN >= 0
+            needed_N = lead * (1 - finished_N / (budget or self.budget))
+            is_over_QN = _leads(labels_QN, weights_QN, counts_QN, needs_two=min_score > 0) >= needed_N - ROUNDING
         is_over_QN &= finished_N % (slots if in_batches else 1) == 0
         is_over_QN[:, -1] = True
         used_Q1 = is_over_QN.argmax(axis=1, keepdims=True) + 1
@@ -163,16 +166,38 @@ class Games:
 
 def _leads(labels_QN: IntArray, weights_QN: FloatArray, counts_QN: BoolArray, *, needs_two: bool) -> FloatArray:
     """`Race.lead` after each sample, in all games at once; (Q, N)."""
-    games_Q, weights_QN, margins_QN = np.arange(len(labels_QN)), weights_QN * counts_QN, np.zeros(labels_QN.shape)
+    games_Q = np.arange(len(labels_QN))
+    weights_QN = weights_QN * counts_QN
+    margins_QN = np.zeros(labels_QN.shape)
     totals_QC, sizes_QC = np.zeros((2, len(games_Q), labels_QN.max() + 2))  # the last column is for no answer
-    (first_Q, second_Q), leader_Q = np.zeros((2, len(games_Q))), np.full(len(games_Q), -1)
+    first_Q, second_Q = np.zeros((2, len(games_Q)))
+    leader_Q = np.full(len(games_Q), -1)
     for sample, label_Q in enumerate(labels_QN.T):
-        total_Q = totals_QC[games_Q, label_Q] = totals_QC[games_Q, label_Q] + weights_QN[:, sample]
+        totals_QC[games_Q, label_Q] += weights_QN[:, sample]
+        total_Q = totals_QC[games_Q, label_Q]
         second_Q = np.where(label_Q == leader_Q, second_Q, np.maximum(second_Q, np.minimum(first_Q, total_Q)))
-        leader_Q, first_Q = np.where(total_Q > first_Q, label_Q, leader_Q), np.maximum(first_Q, total_Q)
+        leader_Q = np.where(total_Q > first_Q, label_Q, leader_Q)
+        first_Q = np.maximum(first_Q, total_Q)
         margins_QN[:, sample] = first_Q - second_Q
         if needs_two:
             sizes_QC[games_Q, label_Q] += counts_QN[:, sample]
-            margins_QN[:, sample] *= (sizes_QC[games_Q, leader_Q] != 1) | (sample == 0)
+            if sample > 0:
+                margins_QN[sizes_QC[games_Q, leader_Q] == 1, sample] = 0.0
     sums_QN = weights_QN.cumsum(axis=1)
     return np.asarray(margins_QN * counts_QN.cumsum(axis=1) / np.where(sums_QN > 0, sums_QN, 1.0))
+
+
+def _votes_of_leader(labels_QN: IntArray, weights_QN: FloatArray) -> FloatArray:
+    """`AgreementRace.lead` after each sample, in all games at once; (Q, N)."""
+    games_Q = np.arange(len(labels_QN))
+    votes_QN = np.zeros(labels_QN.shape)
+    totals_QC, sizes_QC = np.zeros((2, len(games_Q), labels_QN.max() + 2))  # the last column stays empty
+    for sample, label_Q in enumerate(labels_QN.T):
+        has_answer_Q = label_Q >= 0
+        totals_QC[games_Q, label_Q] += weights_QN[:, sample] * has_answer_Q
+        sizes_QC[games_Q, label_Q] += has_answer_Q
+        best_sizes_QC = sizes_QC * (totals_QC >= totals_QC.max(axis=1, keepdims=True) - ROUNDING)
+        votes_Q = best_sizes_QC.max(axis=1)
+        is_alone_Q = (best_sizes_QC == votes_Q[:, None]).sum(axis=1) == 1
+        votes_QN[:, sample] = votes_Q * is_alone_Q
+    return votes_QN

@@ -148,7 +148,10 @@ def test_an_engine_that_cannot_cancel_races_in_rounds():
     assert (usage.num_samples, usage.completion_tokens, usage.num_cancelled) == (4, 8, 0)
 
 
-@pytest.mark.parametrize(("stop", "is_weighted"), [("race:3:4", False), ("race:4:6", True), ("budget:0.05", False)])
+@pytest.mark.parametrize(
+    ("stop", "is_weighted"),
+    [("race:3:4", False), ("race:4:6", True), ("race:agree:2", False), ("race:agree:3", True), ("budget:0.05", False)],
+)
 def test_the_replay_predicts_a_live_run_exactly(stop, is_weighted):
     stream, rule, n = np.random.default_rng(0), parse_rule(stop), 20
     for number in range(15):
@@ -173,7 +176,7 @@ def test_the_replay_predicts_a_live_run_exactly(stop, is_weighted):
         assert live == (spent.tokens.item(), spent.wait.item(), spent.started.item())
 
 
-@pytest.mark.parametrize("stop", ["race:2:1", "race:2:2", "race:3:4"])
+@pytest.mark.parametrize("stop", ["race:2:1", "race:2:2", "race:3:4", "race:agree:1", "race:agree:2", "race:agree:4"])
 def test_the_replay_knows_the_min_score_of_an_evaluator_that_waits_for_samples(stop):
     stream, rule = np.random.default_rng(0), parse_rule(stop)
     for number in range(20):
@@ -204,6 +207,29 @@ def test_a_lead_takes_two_samples_that_agree_and_reach_the_min_score(samples, is
     for label, score in samples:
         race.add(label, score, score)
     assert (race.reason is not None) == is_over
+
+
+@pytest.mark.parametrize(
+    ("samples", "is_over"),
+    [
+        ([(0, 0.99)], False),
+        ([(0, 0.01), (0, 0.01)], True),
+        ([(None, 0.0), (None, 0.0)], False),
+        ([(0, 0.9), (1, 0.5), (1, 0.5)], True),
+        ([(0, 0.9), (1, 0.4), (1, 0.4)], False),
+        ([(0, 0.8), (1, 0.4), (1, 0.4)], True),
+        ([(0, 1.0), (1, 1.0), (1, 1.0), (0, 1.0)], False),
+    ],
+)
+def test_a_race_for_agreement_ends_when_the_best_answer_has_two_votes(samples, is_over):
+    race = parse_rule("race:agree:2").start(strategy="w.rr", budget=8, min_score=0.3)
+    for sample, (label, score) in enumerate(samples):
+        race.add(sample, label, score)
+    assert (race.reason is not None) == is_over
+
+
+def test_a_race_for_agreement_is_written_as_it_is_read():
+    assert [str(parse_rule(text)) for text in ("race:agree", "race:agree:2")] == ["race:agree:8", "race:agree:2"]
 
 
 def recorded(samples):
