@@ -8,6 +8,7 @@ from quorum.answers.extract import without_thinking
 from quorum.arithmetic.claims import false_calculations
 from quorum.evaluator.shown_work import Effort, effort, without_remarks
 from quorum.evaluator.verdict import score_of
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.prompts import LABELS
 from quorum.models.protocols import ReplyScorer
 from quorum.problems.templates import PLACEHOLDER, PROMPTS
@@ -31,7 +32,6 @@ RAW = Weights(0.0, 1.0, 0.0)
 # `python -m lab.studies.local_verifier` fits the weights on validation problems.
 DEFAULT_WEIGHTS = Weights(6.83, 0.96, -4.68)
 MIN_SCORE = 0.3
-CORRECTION_ODDS = 175.0  # a recalculated sample keeps the verdict on its original, which is still in the cache
 # The verifier learned only from worked solutions, and approves a text in which it finds no mistake.
 MAX_SCORES: dict[Effort, float] = {"no answer": 0.05, "bare answer": 0.5, "worked": 1.0}
 
@@ -43,7 +43,7 @@ def local_score(problem: str, text: str, logit: float, weights: Weights) -> floa
 
 
 @dataclass
-class LocalEvaluator:
+class LocalEvaluator(BaseEvaluator):
     """Scores solutions without their reasoning and their remarks, one after another."""
 
     engine: ReplyScorer
@@ -51,11 +51,15 @@ class LocalEvaluator:
     waits_for_samples: bool = False
     num_tokens: int = field(default=0, init=False)
     min_score = MIN_SCORE
-    correction_odds = CORRECTION_ODDS
+    is_slow = True
 
     @property
     def name(self) -> str:
         return self.engine.name
+
+    @property
+    def rereads_corrections(self) -> bool:
+        return self.waits_for_samples
 
     def for_request(self, sampler: object = None) -> Self:
         return replace(self)

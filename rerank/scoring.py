@@ -12,7 +12,6 @@ from quorum.errors import EvaluatorFailed, QuorumError
 from quorum.models.caller import cancelled
 from quorum.models.capabilities import (
     check_solutions,
-    correction_odds,
     criticize,
     num_checks,
     only_ranks,
@@ -39,11 +38,6 @@ class CandidateEvaluator(Protocol):
     def score_candidates(self, problem: str, candidates: Sequence[Candidate]) -> list[float | None]:
         """P(correct) of each candidate, which does not depend on the others."""
         ...
-
-
-def with_odds(score: float, factor: float) -> float:
-    """The probability whose odds are `factor` times those of a score."""
-    return factor * score / (factor * score + 1 - score)
 
 
 class CachedScorer:
@@ -96,23 +90,12 @@ class CachedScorer:
                 scores = self._usable(checked_scores(self._evaluator, results, len(candidates)))
                 return {candidate.sample: score for candidate, score in zip(candidates, scores, strict=True)}
             return {}
-        texts = [text for text in dict.fromkeys(map(self._text, candidates)) if text not in self._scores]
+        texts = [text for text in dict.fromkeys(c.generation for c in candidates) if text not in self._scores]
         with self._attempt(len(texts) * num_checks(self._evaluator)):
             scores = self._usable(score_solutions(self._evaluator, self.problem, texts))
             self._scores.update(zip(texts, scores, strict=True))
-            return {candidate.sample: self._score(candidate) for candidate in candidates}
+            return {candidate.sample: self._scores[candidate.generation] for candidate in candidates}
         return {}
-
-    def _text(self, candidate: Candidate) -> str:
-        return (
-            candidate.original if candidate.corrections and correction_odds(self._evaluator) else candidate.generation
-        )
-
-    def _score(self, candidate: Candidate) -> float | None:
-        score = self._scores[self._text(candidate)]
-        if score is None or not candidate.corrections or not (factor := correction_odds(self._evaluator)):
-            return score
-        return with_odds(score, factor)
 
     def criticize(self, candidates: Sequence[Candidate]) -> dict[int, Critique]:
         """Critiques by sample; only those that arrived if the evaluator fails."""
@@ -127,7 +110,7 @@ class CachedScorer:
         """Make the calls that a scoring rule asks for. Without an evaluator, replay the candidates' own scores."""
         if self._evaluator is None:
             return replay_rule(rule, strategy, samples.clusters, k=k, has_texts=True)
-        key = attrgetter("sample" if isinstance(self._evaluator, CandidateEvaluator) else "original")
+        key = attrgetter("sample" if isinstance(self._evaluator, CandidateEvaluator) else "generation")
         size, before = num_checks(self._evaluator), self.num_calls
         asked = score_by_rule(rule, strategy, samples.clusters, self._ask, k=k, num_checks=size, key=key)
         if self.error is None:

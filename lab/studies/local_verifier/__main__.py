@@ -7,11 +7,11 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from lab.studies.local_verifier.record import recorded_rows, recorded_sets, right_and_wrong, trained_rows
-from lab.studies.local_verifier.scores import auroc, fit, fit_correction_odds, logit_of, scored
+from lab.studies.local_verifier.scores import auroc, fit, logit_of, scored
 from lab.studies.local_verifier.shipped import SHIPPED
 from lab.studies.local_verifier.training_set import NUM_OWN_ROWS, validation_rows
 from lab.studies.results import estimates
-from quorum.evaluator.local import CORRECTION_ODDS, DEFAULT_WEIGHTS, MIN_SCORE
+from quorum.evaluator.local import DEFAULT_WEIGHTS, MIN_SCORE
 from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import accuracy, gain
 from quorum.reranking.strategies import VOTE
@@ -51,8 +51,6 @@ def main() -> None:
     validation = scored(trained_rows(validation_rows(), SHIPPED), DEFAULT_WEIGHTS)
     own = scored(trained_rows(recorded_rows("gsm8k-train")[NUM_OWN_ROWS:], SHIPPED), DEFAULT_WEIGHTS)
     print(f"fitted: {fit(validation)}\nin use: {DEFAULT_WEIGHTS}")
-    odds = fit_correction_odds(trained_rows(validation_rows(), SHIPPED), fit(validation))
-    print(f"corrections raise the odds {odds:.0f} times; in use: {CORRECTION_ODDS:.0f}")
     print("", Table.of(gains(sets)), "AUROC within problems, %:", Table.of(rankings(sets)), sep="\n\n")
     failed = Counter(
         right for p in own for c, right in zip(p.candidates, p.is_right, strict=True) if (c.score or 0.0) < MIN_SCORE

@@ -20,25 +20,30 @@ from lab.studies.recalculation.problems import DEVELOPMENT
 from lab.studies.recalculation.record import recorded
 from quorum.answers.extract import without_thinking
 from quorum.answers.policy import Policy
-from quorum.evaluator.local import CORRECTION_ODDS, DEFAULT_WEIGHTS, MIN_SCORE, local_score
+from quorum.evaluator.local import DEFAULT_WEIGHTS, MIN_SCORE, local_score
 from quorum.evaluator.shown_work import without_remarks
-from quorum.loading.local import CPU_RACE, LOCAL_N
 from quorum.reranking.display.tables import Table
 from quorum.reranking.graded import recalculated_problem
 from quorum.reranking.grading.grade import GradedProblem, grade_rows
-from quorum.reranking.scoring import with_odds
 from quorum.reranking.stopping.timeline import Games
 from quorum.samples import Row
 from quorum.types import FloatArray
 
-LEAD, CPU_SLOTS = map(int, CPU_RACE.split(":")[1:])
+LEAD, CPU_SLOTS, LOCAL_N = 2, 2, 8  # race:2:2 with --n 8
+# The recorded verdicts are on the samples as they were written. On validation problems, corrected samples were right
+# so many times more often, in odds, than those verdicts said.
+CORRECTED_ODDS = 175.0
 NUM_ORDERS = 200
 FURTHER_COST = {1: 0.0, 2: 0.72, 4: 0.57}  # of a running sample beside the first, by `bench_decoding`
 SURE_SCORES = (0.9, 0.95, 0.98)
 
 
+def _as_corrected(score: float) -> float:
+    return CORRECTED_ODDS * score / (CORRECTED_ODDS * score + 1 - score)
+
+
 def as_served(rows: Sequence[Row], *, recalculate: bool = True) -> list[GradedProblem]:
-    """Scored from the recorded verdicts."""
+    """Scored from the recorded verdicts. The score of a corrected sample is an estimate."""
     texts = (without_remarks(without_thinking(row.generation), row.problem) for row in rows)
     scores = {
         row.key: local_score(row.problem, text, logit_of(row), DEFAULT_WEIGHTS)
@@ -46,11 +51,11 @@ def as_served(rows: Sequence[Row], *, recalculate: bool = True) -> list[GradedPr
     }
 
     def scored(problem: GradedProblem) -> GradedProblem:
-        candidates = tuple(
-            replace(c, score=with_odds(scores[problem.problem.id, c.sample], CORRECTION_ODDS if c.corrections else 1))
-            for c in problem.candidates
-        )
-        return replace(problem, candidates=candidates)
+        candidates = []
+        for candidate in problem.candidates:
+            score = scores[problem.problem.id, candidate.sample]
+            candidates.append(replace(candidate, score=_as_corrected(score) if candidate.corrections else score))
+        return replace(problem, candidates=tuple(candidates))
 
     written = grade_rows(rows, workers=1, page_bytes=sys.maxsize).problems
     return [scored(recalculated_problem(problem, Policy()) if recalculate else problem) for problem in written]
