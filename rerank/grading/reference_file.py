@@ -122,6 +122,8 @@ class ReferenceJoin:
                 "Use the problems that were sampled. To join by id anyway, as for a translation, use a table with only "
                 "ids and answers."
             )
+        if not self._references.has_questions:
+            question = f"the id {code(row.id)}, which asks {question}"
         return f"The file has no answer for {question}. Add one, or use the problems that were sampled."
 
     def _own_lines(self, prompt: str) -> str:

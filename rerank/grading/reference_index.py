@@ -17,8 +17,8 @@ PREFIX = 3  # tokens by which questions are looked up inside a prompt
 _TOKEN = re.compile(r"[A-Za-z]+|\d+(?:[.,]\d+)*|\S")
 _OPERATORS = frozenset("+-*/^×÷")
 _LAYOUT = re.compile(r"\\(?:left|right|displaystyle|text|mathrm|quad)(?![a-z])|\\[()\[\],;!]|\\[dt](?=frac)")
-_PUNCTUATION = frozenset('$\\{}.,:;?"“”`~。、\uff0c\uff1f\uff1a')
-_PLAIN_SIGNS = str.maketrans("\u2018\u2019\u2212\u2013\u2014", "''---")
+_PUNCTUATION = frozenset('$\\{}.,:;?"`~。、\uff0c\uff1f\uff1a')
+_PLAIN_SIGNS = str.maketrans("\u2018\u2019\u201c\u201d\u2212\u2013\u2014", "''\"\"---", "\u00ad\u200b\ufeff")
 _QUESTION_LABEL = re.compile(r"\W*(?:Q|Question|Problem)\W*:\W*", re.IGNORECASE)
 
 Tokens = tuple[str, ...]
@@ -63,6 +63,10 @@ class References:
     def close(self) -> None:
         self._db.close()
 
+    @property
+    def has_questions(self) -> bool:
+        return self._db.execute("SELECT 1 FROM problems WHERE whole IS NOT NULL").fetchone() is not None
+
     def conflicting_id(self) -> tuple[str, list[str]] | None:
         """An id that has different answers, with these."""
         repeated = self._db.execute("SELECT id FROM problems GROUP BY id HAVING COUNT(DISTINCT answer) > 1")
@@ -77,13 +81,13 @@ class References:
 
         Unrelated files share ids such as 0, 1, 2. So where both sides have a question, an id counts only if they agree.
         """
-        prompt = _composed(prompt)
+        prompt = _normalized(prompt)
         tokens = _tokens(prompt)
         answers = self._answers("whole", hash(tokens)) or self._inside(tokens, prompt)
         if len(answers) == 1:
             return Match(answers[0], BY_QUESTION)
         query = "SELECT question, answer FROM problems WHERE id = ? ORDER BY rowid"
-        question, answer = self._db.execute(query, [problem_id]).fetchone() or ("", None)
+        question, answer = self._db.execute(query, [_plain_id(problem_id)]).fetchone() or ("", None)
         if answer is not None and (not tokens or not question or _asks(prompt, question, answer)):
             return Match(answer, BY_ID)
         return Match(conflict=tuple(answers), other_question=question)
@@ -130,15 +134,21 @@ def _entries(problems: Iterable[Problem]) -> Iterator[tuple[str | int | None, ..
     for problem in problems:
         if problem.expected_answer is None:
             continue
-        question = _composed(problem.text).strip()
+        question = _normalized(problem.text).strip()
         tokens = _tokens(question)
         keys = (hash(tokens), hash(tokens[:PREFIX])) if tokens else (None, None)
-        yield problem.id, problem.expected_answer, question, *keys, len(tokens)
+        yield _plain_id(problem.id), problem.expected_answer, question, *keys, len(tokens)
 
 
-def _composed(text: str) -> str:
-    """An accent may be saved as a character of its own, as macOS does."""
-    return unicodedata.normalize("NFC", text)
+def _plain_id(problem_id: str) -> str:
+    """pandas saves 3 as 3.0 if its column has an empty cell."""
+    whole = problem_id.removesuffix(".0")
+    return whole if whole.isdigit() else problem_id
+
+
+def _normalized(text: str) -> str:
+    """Undo what editors do to a text: accents as characters of their own, curly quotes, dashes, invisible marks."""
+    return text if text.isascii() else unicodedata.normalize("NFC", text).translate(_PLAIN_SIGNS)
 
 
 def _tokens(text: str) -> Tokens:
@@ -189,7 +199,7 @@ def _words(text: str) -> Tokens:
 
 def _placed_words(text: str) -> Iterator[tuple[str, int, int]]:
     """The tokens that carry meaning, in one spelling, each with its start and end in the text."""
-    plain = _LAYOUT.sub(lambda layout: " " * len(layout[0]), text).translate(_PLAIN_SIGNS)
+    plain = _LAYOUT.sub(lambda layout: " " * len(layout[0]), text)
     for token in _TOKEN.finditer(plain):
         if token[0] not in _PUNCTUATION:
             yield token[0].casefold(), token.start(), token.end()

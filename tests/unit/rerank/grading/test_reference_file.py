@@ -25,6 +25,7 @@ PROBLEMS = [
     Problem("6", r"Compute $\left(\dfrac{1}{2} + 1\right) * 4$.", "6"),
     Problem("7", "A café sells 9 cups at $2. What does it earn?", "18"),
     Problem("8", "What is half of ten? Think step by step.", "5"),
+    Problem("9", "Tom\u2019s \u201clucky\u201d number is 9 \u2212 2. What is it?", "7"),
 ]
 CAFE = PROBLEMS[7].text
 
@@ -36,6 +37,7 @@ CAFE = PROBLEMS[7].text
         ("x", "User: Tom has 4 pens. What is 2 + 3 times that? Think first.", "14"),
         ("x", "请回答小明有6个苹果吗", "6"),
         ("x", unicodedata.normalize("NFD", CAFE), "18"),
+        ("x", 'Tom\'s "lucky" number is 9 - 2. What is it?', "7"),
         ("x", "What is 2 + 35?", None),
         ("x", "What is 2 + 3 + 4?", None),
         ("x", "Find x in the figure.", None),
@@ -101,7 +103,7 @@ def test_refuses_another_set_that_is_numbered_alike(num_without_question: int, t
 
 def test_a_repeated_id_needs_equal_answers(tmp_path: Path) -> None:
     rows = [Row(id="0", sample=0)]
-    assert joined(tmp_path / "r.csv", "id,answer\n0,7\n0,7.0\n0,\n", rows)[0] == ["7"]
+    assert joined(tmp_path / "r.csv", "id,answer\n0.0,7\n0.0,7.0\n0.0,\n", rows)[0] == ["7"]
     with pytest.raises(InputError, match="gives the id `0` different answers: `7` and `9`"):
         joined(tmp_path / "r.csv", "id,answer\n0,7\n0,9\n", rows)
 
