@@ -15,8 +15,9 @@ from quorum.answers.finding.proofs import asks_for_proof
 from quorum.answers.policy import Policy
 from quorum.errors import InputError
 from quorum.programs.solutions import read_solution
-from quorum.reranking.clusters import Cluster, Order, build_clusters
+from quorum.reranking.clusters import Cluster, Order, build_clusters, check_score_kinds
 from quorum.reranking.recalculation import recalculated
+from quorum.samples.rank_scores import LOGIT
 from quorum.samples.rows import Row, as_candidate
 from quorum.seeds import random_order
 from quorum.types import Candidate
@@ -172,6 +173,9 @@ def read_candidates(
         rows: fields of sample rows, such as `generation`; None is a missing value. As in a file, a
             `predicted_answer` of None says that the solution has no answer, and a row that repeats another one with
             its `sample` counts once.
+
+    Raises:
+        InputError: a score is outside [0, 1], or raw rewards are mixed with probabilities.
     """
     question, samples, readings = (problem or "").strip(), [], {}
     numbered: dict[Any, Mapping[str, Any]] = {}
@@ -182,14 +186,19 @@ def read_candidates(
         known = {name: value for name, value in fields.items() if value is not None}
         row = Row.model_construct(**{**known, "id": "given", "sample": position})
         if (score := row.reward_model_score) is not None and not math.isnan(score) and not 0 <= score <= 1:
-            raise InputError(f"scores must be in [0, 1]; sample {position} has {score}")
+            raise InputError(
+                f"scores must be in [0, 1]; sample {position} has {score}. Pass raw rewards as "
+                f'scores={{"{LOGIT}": rewards}}, or in the field `{LOGIT}` of rows.'
+            )
         reading = readings[position] = (
             given_reading(row) if "predicted_answer" in fields else _read(row, question, policy, last_number)
         )
         candidate = as_candidate(row, reading.answer, row.generation)
         samples.append(recalculated(candidate, question) if recalculate else candidate)
         cluster([reading.answer], policy=policy)  # cached; a server can cancel its job between two slow answers
-    return candidate_set(question, samples, readings=readings, policy=policy)
+    given = candidate_set(question, samples, readings=readings, policy=policy)
+    check_score_kinds(given.candidates)
+    return given
 
 
 def given_reading(row: Row) -> Reading:

@@ -9,7 +9,8 @@ from typing import Any
 
 from quorum.answers.comparing.copies import leaves_work_undone
 from quorum.errors import InputError
-from quorum.samples.rank_scores import RankScore, log_normalizer
+from quorum.samples.fields.parse import shown
+from quorum.samples.rank_scores import LOGIT, SCORE, RankScore, log_normalizer
 from quorum.types import Candidate
 
 TINY = math.ulp(0.0)
@@ -104,6 +105,24 @@ def is_scored(candidate: Candidate) -> bool:
 def only_ranked(clusters: Iterable[Cluster]) -> bool:
     """Whether any of the clusters has scores that only rank."""
     return any(cluster.normalizer is not None for cluster in clusters)
+
+
+def check_score_kinds(candidates: Iterable[Candidate], *, problem_id: str | None = None) -> None:
+    """Refuse a problem that has both raw rewards and probabilities, which share no scale.
+
+    Args:
+        problem_id: names the problem, if it is one of many.
+    """
+    first = dict[bool, Candidate]()
+    for candidate in filter(is_scored, candidates):
+        first.setdefault(isinstance(candidate.score, RankScore), candidate)
+    if len(first) == 2:
+        place = "" if problem_id is None else f" of problem {shown(problem_id)}"
+        raise InputError(
+            f"raw rewards and probabilities cannot be compared: sample {first[True].sample}{place} has a raw reward, "
+            f"and sample {first[False].sample} a probability. Give all samples a `{LOGIT}` and no `{SCORE}`, or the "
+            "other way round. Leave both out where scoring failed."
+        )
 
 
 def build_clusters(

@@ -118,7 +118,7 @@ def routes() -> Iterator[str]:
 def body_fields(schema: dict[str, Any], schemas: dict[str, Any], place: str) -> Iterator[str]:
     """A row for each field of a request, and for those of the objects in its lists."""
     schema = schemas[schema["$ref"].rpartition("/")[2]] if "$ref" in schema else schema
-    for variant in schema.get("anyOf", ()):
+    for variant in schema.get("anyOf") or schema.get("oneOf", ()):
         yield from body_fields(variant, schemas, place)
     for name, field in schema.get("properties", {}).items():
         own = next(iter(field.get("anyOf", [field])))

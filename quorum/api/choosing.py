@@ -14,13 +14,13 @@ from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.selector import ConfidenceKind
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 from quorum.reranking.strategy_selector import Calibration
-from quorum.samples.rank_scores import RankScore
+from quorum.samples.rank_scores import LOGIT, SCORE, RankScore
 from quorum.types import Correction
 
 if TYPE_CHECKING:
     from quorum.models import Evaluator
 
-_NUMBERS = ("reward_model_score", "num_generated_tokens")
+_NUMBERS = (SCORE, LOGIT, "num_generated_tokens")
 Scores = Iterable[float | None]
 
 
@@ -89,8 +89,9 @@ def rerank(
         recalculate: correct slips in arithmetic, so that each solution votes with what follows from its steps.
 
     Raises:
-        InputError: an unknown strategy, an option or a score out of range, not one score for each text, no score at
-            all for a strategy that needs them, or a risk that is not known for these solutions.
+        InputError: an unknown strategy, an option or a score out of range, raw rewards beside probabilities, not one
+            score for each text, no score at all for a strategy that needs them, or a risk that is not known for these
+            solutions.
     """
     rows = _rows(texts, scores)
     problem = problem or next((row["problem"] for row in rows if row.get("problem")), None)
@@ -154,6 +155,8 @@ def _number(name: str, value: Any) -> float | None:
         return value if value is None or isinstance(value, RankScore) else float(value)
     except (TypeError, ValueError):
         raise InputError(f"`{name}` must be a number; got {value!r}.") from None
+    except OverflowError:
+        raise InputError(f"`{name}` must be a number; got one that is too large for a float.") from None
 
 
 def _loaded(evaluator: "str | Path | Evaluator | None") -> "tuple[Evaluator | None, Mapping[str, Calibration] | None]":

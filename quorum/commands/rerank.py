@@ -134,6 +134,7 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
     from quorum.loading.calibration import load_calibrations
     from quorum.reranking.batch.files import rerank_file
     from quorum.reranking.batch.rows import RerankOptions
+    from quorum.reranking.batch.unread_scores import UnreadScores
     from quorum.reranking.grading.reference_file import placed_with_references
     from quorum.reranking.learned.reranker import Reranker
     from quorum.samples import ReadCounts
@@ -146,6 +147,8 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
     weights = [] if args.weights is None else sample_files([args.weights])
     tally = Counter[str | None]()
     rows = tallied_rows(placed_rows(files, options=options, counts=counts, one_step=True), tally)
+    unread = UnreadScores()
+    rows = unread.watch(rows)
     references = [] if args.references is None else sample_files([args.references])
     if references:
         rows = placed_with_references(rows, args.references, counts)
@@ -191,6 +194,8 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
     )
     if (note := mixed_note(tally)) is not None:
         say(note)
+    if not summary.has_scores and args.evaluator is None and args.strategy is None and (advice := unread.advice()):
+        print(inert(advice), file=sys.stderr)
     return summary
 
 

@@ -54,9 +54,8 @@ def strict_sigmoid(logit: float) -> float:
 
 def reward_score(reward: float) -> float:
     """The score of a raw reward. NaN stays NaN."""
-    if math.isnan(reward):
-        return reward
-    return RankScore(strict_sigmoid(reward), min(max(float(reward), -MAX_REWARD), MAX_REWARD), "reward")
+    finite = float(min(max(reward, -MAX_REWARD), MAX_REWARD))  # an integer may be too large for a float
+    return finite if math.isnan(finite) else RankScore(strict_sigmoid(finite), finite, "reward")
 
 
 def product_score(steps: Sequence[float]) -> float:
@@ -80,6 +79,22 @@ def score_fields(score: float | None) -> dict[str, Any]:
 def with_score_fields(fields: dict[str, Any]) -> dict[str, Any]:
     """The fields of a row, with all that belong to its score."""
     return fields | score_fields(score) if isinstance(score := fields.get(SCORE), RankScore) else fields
+
+
+def logit_field(score: float | None) -> dict[str, float]:
+    """The field that a response adds to a score which only ranks; none for another score."""
+    return {LOGIT: score.logit} if isinstance(score, RankScore) else {}
+
+
+def logit_in(cell: object) -> float | None:
+    """The raw reward in a cell, which is text in CSV; None if there is none. An infinite one becomes MAX_REWARD."""
+    if isinstance(cell, bool) or not isinstance(cell, int | float | str):
+        return None
+    try:
+        number = float(cell) if isinstance(cell, str) else cell
+    except ValueError:
+        return None
+    return raw_reward(reward_score(number))
 
 
 def stored_score(score: float | None, logit: float | None) -> float | None:

@@ -11,7 +11,7 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Fie
 from quorum.answers import Reading, read_sample
 from quorum.answers.extract import reference_answer
 from quorum.errors import InputError
-from quorum.samples.rank_scores import LOGIT, SCORE, product_score, reward_score, stored_score
+from quorum.samples.rank_scores import LOGIT, SCORE, logit_in, product_score, reward_score, stored_score
 from quorum.types import Candidate
 
 StepScore = Literal["last", "min", "prod", "mean"]
@@ -148,7 +148,6 @@ _NO_ANSWER = re.compile(
 
 _NUMBERS = re.compile(r"\[\d{1,9}(?:, ?\d{1,9})*\]")
 ROUND_NUMBERS = ("round", "num_prompt_tokens", "num_critique_tokens")
-_NUMBERS_IN_TEXT = (*ROUND_NUMBERS, LOGIT)
 
 
 def is_no_answer(text: str | None) -> bool:
@@ -194,7 +193,7 @@ class Row(BaseModel):
     def _probability(cls, score: float | None) -> float | None:
         """Accept probabilities, and NaN so that a report can count it."""
         if score is not None and not math.isnan(score) and not 0.0 <= score <= 1.0:
-            raise ValueError("must be a probability in [0, 1] (convert it with --score-transform)")
+            raise ValueError("must be a probability in [0, 1] (for raw rewards, add --score-transform sigmoid)")
         return score
 
     @property
@@ -263,12 +262,14 @@ def as_candidate(row: Row, answer: str | None, generation: str) -> Candidate:
     columns = {
         name: number
         for name, value in extra.items()
-        if (not isinstance(value, str) or name in _NUMBERS_IN_TEXT) and (number := row.number(name)) is not None
+        if name != LOGIT
+        and (not isinstance(value, str) or name in ROUND_NUMBERS)
+        and (number := row.number(name)) is not None
     }
     return Candidate(
         sample=row.sample,
         answer=answer if answer and answer.strip() else None,  # some tools write "" for no answer
-        score=None if row.has_nan_score else _score(row, columns.pop(LOGIT, None)),
+        score=None if row.has_nan_score else _score(row, logit_in(extra.get(LOGIT))),
         generation=generation,
         model=row.model,
         num_tokens=row.num_generated_tokens,
@@ -371,7 +372,7 @@ class ScoreRange:
         return (value - self.low) / (self.high - self.low)
 
 
-OUT_OF_RANGE = "scores must be in [0, 1]; got {}. Convert them with --score-transform sigmoid (for logits) or minmax"
+OUT_OF_RANGE = "scores must be in [0, 1]; got {}. If they are raw rewards, add --score-transform sigmoid"
 
 
 def as_probability(value: float) -> float:

@@ -110,7 +110,8 @@ function begin(run) {
 
 // Adds formulas, reasons and strategies. The page works without them.
 async function explain(run) {
-  const candidates = [...run.candidates.values()].map(({ sample, answer, score, cluster }) => ({ sample, answer, score, cluster }));
+  const candidates = [...run.candidates.values()]
+    .map(({ sample, answer, score, reward_model_logit, cluster }) => ({ sample, answer, score, reward_model_logit, cluster }));
   try {
     const explained = await post("/v1/explain",
       { question: run.question, candidates, k: run.settings.k, top_n: run.settings.top_n, seed: run.settings.seed });

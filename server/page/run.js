@@ -76,10 +76,11 @@ export class Run {
       { number: candidate.cluster, answer: candidate.answer, samples: [candidate.sample] });
   }
 
-  score({ sample, score }) {
+  score({ sample, score, reward_model_logit }) {
     const candidate = this.candidates.get(sample);
     if (!candidate || score === null) return;
     candidate.score = score;
+    candidate.reward_model_logit = reward_model_logit;
     this.hasScores = true;
   }
 

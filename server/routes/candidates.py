@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal, Self
 
 import fastapi
 from fastapi import APIRouter
-from pydantic import Discriminator, Field, StringConstraints, Tag, model_validator
+from pydantic import Discriminator, Field, StringConstraints, Tag, field_validator, model_validator
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -59,10 +59,13 @@ class CandidateBody(Body):
     text: Text | None = None
     answer: Answer | None = None
     score: Score | None = Field(None, description="Probability that the candidate is correct.")
-    scores: Annotated[dict[ColumnName, float], Field(max_length=MAX_COLUMNS)] | None = Field(
+    reward_model_logit: float | None = Field(
         None,
-        description="Further scores by the name of their column, for a reranker that learned from them. "
-        f"`{LOGIT}` is a raw reward, which needs no `score`.",
+        description="A reward model's raw reward, instead of `score`. Strategies use the softmax of the candidates' "
+        "rewards.",
+    )
+    scores: Annotated[dict[ColumnName, float], Field(max_length=MAX_COLUMNS)] | None = Field(
+        None, description="Further scores by the name of their column, for a reranker that learned from them."
     )
     model: Annotated[str, StringConstraints(max_length=256)] | None = None
     reasoning: Text | None = None
@@ -74,6 +77,13 @@ class CandidateBody(Body):
     mean_token_prob: Score | None = None
     tail_token_prob: Score | None = None
 
+    @field_validator("score", mode="before")
+    @classmethod
+    def _name_the_field_of_rewards(cls, score: Any) -> Any:
+        if isinstance(score, int | float) and (score < 0 or score > 1):
+            raise ValueError(f"Must be a probability from 0 to 1. Send a raw reward as `{LOGIT}`.")
+        return score
+
     @model_validator(mode="after")
     def _check(self) -> Self:
         if self.text is None and self.answer is None:
@@ -81,8 +91,12 @@ class CandidateBody(Body):
         return self
 
     @property
+    def has_reward(self) -> bool:
+        return self.reward_model_logit is not None or LOGIT in (self.scores or {})
+
+    @property
     def has_score(self) -> bool:
-        return self.score is not None or LOGIT in (self.scores or {})
+        return self.score is not None or self.has_reward
 
     def as_row(self) -> dict[str, Any]:
         """The same in the fields of a sample row."""
@@ -119,6 +133,11 @@ class RerankRequest(Body):
         num_scores = sum(candidate.has_score for candidate in self.candidates)
         if num_scores not in (0, len(self.candidates)):
             raise ValueError("Give every candidate a score, or none of them.")
+        num_rewards = sum(candidate.has_reward for candidate in self.candidates)
+        if num_rewards not in (0, len(self.candidates)):
+            raise ValueError(
+                f"Raw rewards and probabilities cannot be compared. Give all candidates `{LOGIT}`, or none."
+            )
         return self
 
     @property
@@ -170,6 +189,8 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
     the server chooses as `/v1/solve` would among the same samples: its evaluator scores them unless they have scores,
     or its reranker chooses. `index` is the chosen candidate.
 
+    A `score` is a probability. Send the raw rewards of a reward model as `reward_model_logit`.
+
     Also accepts the format of Hugging Face's text-embeddings-inference (`query` and `texts`) and then returns
     `[{"index": 1, "score": 0.97}, ...]`, best first.
     """
@@ -209,7 +230,9 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
 def _is_quick(body: RerankRequest) -> bool:
     if len(body.candidates) > MAX_AT_ONCE or body.strategy not in (None, *STRATEGIES) or body.max_risk is not None:
         return False
-    are_plain = all(c.finish_reason != "error" and c.temperature != 0 and not c.scores for c in body.candidates)
+    if any(c.scores or c.has_reward for c in body.candidates):
+        return False
+    are_plain = all(c.finish_reason != "error" and c.temperature != 0 for c in body.candidates)
     return body.question is None and are_plain and all(_NUMBER.fullmatch(c.answer or "") for c in body.candidates)
 
 

@@ -11,7 +11,7 @@ from quorum.reranking.candidates import CandidateSet, read_candidates
 from quorum.reranking.choose import choose_given
 from quorum.reranking.options import SelectorOptions, cannot_score_alone
 from quorum.reranking.recalculation import correction_fields
-from quorum.samples.rank_scores import LOGIT, RankScore
+from quorum.samples.rank_scores import LOGIT, RankScore, logit_field
 from quorum.server.worker.jobs import Event, JobModels, TaskRefused, finite, refusing
 from quorum.solving.options import SolverOptions, selector_options
 from quorum.solving.result import cluster_dict
@@ -59,13 +59,14 @@ def rerank(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
             yield row
 
     options = SolverOptions.from_dict(fields)
-    samples = read_candidates(
-        fields["question"],
-        rows(fields["rows"]),
-        policy=options.policy,
-        last_number=options.last_number,
-        recalculate=bool(options.recalculate),
-    )
+    with refusing():
+        samples = read_candidates(
+            fields["question"],
+            rows(fields["rows"]),
+            policy=options.policy,
+            last_number=options.last_number,
+            recalculate=bool(options.recalculate),
+        )
     yield "done", rerank_response(samples, selector_options(options, models.calibrations), models.evaluator)
 
 
@@ -91,7 +92,10 @@ def rerank_response(
         "notes": list(choice.notes),
         "strategy": choice.strategy,
         "clusters": [cluster_dict(each) for each in choice.clusters],
-        "candidates": [{"index": c.sample, "answer": c.answer, "score": finite(c.score)} for c in choice.candidates],
+        "candidates": [
+            {"index": c.sample, "answer": c.answer, "score": finite(c.score), **logit_field(c.score)}
+            for c in choice.candidates
+        ],
         "usage": {"evaluator_tokens": 0 if evaluator is None else evaluator.num_tokens},
         "models": {"evaluator": None if evaluator is None else evaluator.name},
         **({"solution": chosen.generation, **correction_fields(chosen)} if chosen and chosen.corrections else {}),

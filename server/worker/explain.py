@@ -17,6 +17,7 @@ from quorum.reranking.clusters import Cluster, build_clusters
 from quorum.reranking.display.names import meaning, stem
 from quorum.reranking.report.page.formulas import Formulas, Marked, marked_segments
 from quorum.reranking.strategies import STRATEGIES, choose
+from quorum.samples.rank_scores import LOGIT, reward_score
 from quorum.server.worker.jobs import Event, JobModels
 from quorum.types import Candidate
 
@@ -42,7 +43,7 @@ def explain(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     """The response of `/v1/explain`; `fields` is an ExplainRequest."""
     formulas = Formulas()
     question = formulas.segments(fields["question"]) if fields["question"] else []
-    candidates = [Candidate(c["sample"], c["answer"], c["score"]) for c in fields["candidates"]]
+    candidates = [Candidate(c["sample"], c["answer"], _score(c)) for c in fields["candidates"]]
     numbers = [c["cluster"] for c in fields["candidates"]]
     clusters = build_clusters(candidates, numbers, problem=fields["question"])
     number_of = {c.sample: number for c, number in zip(candidates, numbers, strict=True)}
@@ -57,6 +58,12 @@ def explain(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
         texts.append({"sample": text["sample"], "segments": segments})
     result = {"question": question, "clusters": groups, "strategies": strategies, "texts": texts}
     yield "done", {**result, "formulas": formulas.entries}
+
+
+def _score(candidate: dict[str, Any]) -> float | None:
+    """With its raw reward, so that strategies weigh it as the solve did."""
+    logit = candidate.get(LOGIT)
+    return candidate["score"] if logit is None else reward_score(logit)
 
 
 def _spellings(cluster: Cluster, formulas: Formulas) -> dict[str, Any]:

@@ -4,6 +4,7 @@ import itertools
 import json
 import math
 import random
+import re
 import sys
 from statistics import fmean
 
@@ -91,6 +92,51 @@ def test_missing_rewards_are_left_out():
     assert quorum.rerank(list("1123"), {LOGIT: [None, 40, 50, math.nan]}).answer == "2"
 
 
+@pytest.mark.parametrize("best", [math.inf, np.float32("inf"), "inf", np.float32(30)])
+def test_an_infinite_reward_wins(best):
+    assert quorum.rerank(TEXTS, {LOGIT: [1, 1, best]}).answer == "7"
+    rows = [{"generation": text, LOGIT: reward} for text, reward in zip(TEXTS, [1, 1, best], strict=True)]
+    assert quorum.rerank(rows).answer == "7"
+    assert quorum.rerank(TEXTS, {LOGIT: [-math.inf, -math.inf, -1e9]}).answer == "7"
+
+
+def test_an_integer_beyond_floats_is_bad_input():
+    with pytest.raises(quorum.InputError, match="too large"):
+        quorum.rerank(TEXTS, {LOGIT: [1, 1, 10**400]})
+
+
+def test_rewards_given_as_probabilities_name_their_field():
+    with pytest.raises(quorum.InputError, match=LOGIT):
+        quorum.rerank(TEXTS, REWARDS)
+
+
+def test_a_probability_among_rewards_is_refused_and_a_missing_score_is_not():
+    rows = [{"generation": text, LOGIT: reward} for text, reward in zip(TEXTS, [20, 21, 30], strict=True)]
+    with pytest.raises(quorum.InputError, match="sample 0 has a raw reward, and sample 3 a probability"):
+        quorum.rerank([*rows, {"generation": "#### 8", SCORE: 0.0}])
+    for failed in ({SCORE: math.nan}, {}, {SCORE: 0.0, "finish_reason": "error"}):
+        assert quorum.rerank([*rows, {"generation": "#### 8", **failed}]).answer == "7"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("rewards", "options"),
+    [
+        ([3.2, 3.59, 23.0], "--score reward --score-transform sigmoid"),
+        ([0.1, 0.2, 0.9], "--score reward"),
+        ([0, 0, 1], None),  # grades
+    ],
+)
+def test_rerank_points_out_rewards_that_it_did_not_read(rewards, options, capsys):
+    write(reward=rewards)
+    assert run("rerank in.jsonl")[0]["answer"] == "6"
+    advice = re.findall(r"add `(--score .*)`", capsys.readouterr().err)
+    assert advice == ([options] if options else [])
+    for given in advice:
+        assert run(f"rerank in.jsonl {given}")[0]["answer"] == "7"
+        assert "No column" not in capsys.readouterr().err
+
+
 @pytest.mark.slow
 def test_commands_keep_the_raw_reward(reward_model, capsys):
     write()
@@ -111,6 +157,8 @@ def test_commands_keep_the_raw_reward(reward_model, capsys):
         ({SCORE: REWARDS}, "--score-transform sigmoid", "7"),
         ({"orm": [40, 40, 50]}, "--score orm --score-transform sigmoid", "7"),
         ({"prm": [[0.1] * 40, [0.1] * 40, [0.5] * 40]}, "--score prm --step-score prod", "7"),
+        ({LOGIT: [1, 1, math.inf]}, "", "7"),
+        ({LOGIT: [1, 1, 10**400]}, "", "7"),
         ({SCORE: [0.973, 0.973, 1.0]}, "", "6"),  # rows without raw rewards
         ({SCORE: [0.9, 0.9, 0.1], LOGIT: REWARDS}, "", "6"),  # the user has replaced the scores
     ],
@@ -135,13 +183,23 @@ def test_routes(generator, reward_model):
     ):
         assert client.post("/v1/score", json={"question": QUESTION, "solutions": TEXTS}).json()[LOGIT] == REWARDS
         given = [{"answer": text[-1], "scores": {LOGIT: r}} for text, r in zip(TEXTS, REWARDS, strict=True)]
+        named = [{"answer": text[-1], LOGIT: r} for text, r in zip(TEXTS, REWARDS, strict=True)]
         for route, body in (
             ("/v1/solve", {"question": QUESTION, "n": 3}),
             ("/v1/rerank", {"question": QUESTION, "candidates": [{"text": text} for text in TEXTS]}),
             ("/v1/rerank", {"candidates": given}),
+            ("/v1/rerank", {"candidates": named}),
         ):
             result = client.post(route, json=body).json()
             assert (result["answer"], SOFTMAX in result["notes"]) == ("7", True)
+        for strategy in SCORED:
+            result = client.post("/v1/rerank", json={"candidates": named, "strategy": strategy, "top_n": 1}).json()
+            same = quorum.rerank(TEXTS, {LOGIT: REWARDS}, strategy=strategy, top_n=1)
+            assert (result["index"], result["confidence"]) == (same.index, same.confidence)
+            assert [candidate[LOGIT] for candidate in result["candidates"]] == REWARDS
+        for candidates in ([{"answer": "7", "score": 23.0}], [*named, {"answer": "8", "score": 0.0}]):
+            refused = client.post("/v1/rerank", json={"candidates": candidates})
+            assert (refused.status_code, LOGIT in refused.text) == (422, True)
 
 
 def test_an_interrupted_run_keeps_the_rewards_that_it_paid_for(reward_model, tmp_path, monkeypatch):
