@@ -23,6 +23,7 @@ EXPONENT = (  # of scientific notation
     r"(?:[eE][-+−]?\d\d?| ?(?:[x×*·]|\\times|\\cdot) ?10\^(?:[-−]?\d\d?|\{[-−]?\d\d?\}|\([-−]?\d\d?\)))(?![\d^!]|\.\d)"
 )
 _NUMERAL = re.compile(rf"(?=[0-9.])({NUMERAL})(?:{EXPONENT})?")
+_NOT_A_NUMBER = re.compile(r"\\(?!text|[$%,! ])|[π√!^]")
 _FORMAT = (
     r"(?!0\d)(?:[1-9]\d{{0,2}}(?P<group>{group})\d{{3}}(?:(?P=group)\d{{3}})*|\d*)(?:(?P<point>{point})(?P<part>\d+))?"
 )
@@ -64,6 +65,17 @@ def rounded(value: Decimal, decimals: int) -> Decimal:
     return value.quantize(Decimal(1).scaleb(-decimals), ROUND_HALF_UP)
 
 
+def rounds_alike(numeral: Numeral, old: Decimal, new: Decimal) -> bool:
+    """Whether `new` also becomes this number, however `old` was rounded to it: up, down or to the nearest."""
+    is_nearest = rounded(new, numeral.decimals) == numeral.value
+    if old == numeral.value:  # an exact result shows no rounding, unless it has decimals
+        return new == old or (is_nearest and numeral.decimals > 0)
+    if rounded(old, numeral.decimals) == numeral.value and not is_nearest:
+        return False
+    is_on_same_side = (old < numeral.value) == (new < numeral.value) and abs(new - numeral.value) < numeral.unit
+    return is_on_same_side or new == numeral.value or (is_nearest and numeral.decimals > 0)
+
+
 def digits(value: Decimal) -> tuple[int, ...]:
     """Without zeros at either end."""
     return value.normalize().as_tuple().digits
@@ -78,6 +90,12 @@ def numerals(text: str) -> list[Numeral]:
     has_commas = writes_commas(text)
     found = (read_numeral(match[1], match.start(), has_commas=has_commas) for match in _NUMERAL.finditer(text))
     return list(islice(filter(None, found), MAX_NUMBERS))
+
+
+def plain_number(answer: str) -> Numeral | None:
+    """The number that an answer is, with or without a unit; None for fractions, roots and lists."""
+    written = numerals(answer)
+    return None if len(written) != 1 or _NOT_A_NUMBER.search(re.sub(EXPONENT, "", answer)) else written[0]
 
 
 @lru_cache(maxsize=64)

@@ -3,42 +3,27 @@
 Source: the external calculator of arXiv:2201.11903, appendix B.
 """
 
-import re
 from collections.abc import Sequence
 from contextlib import suppress
 
 from quorum.arithmetic.claims import judged, read_claims
-from quorum.arithmetic.numerals import EXPONENT, MAX_CHARS, MAX_NUMBERS, Numeral, numerals
+from quorum.arithmetic.numerals import MAX_CHARS, MAX_NUMBERS, Numeral, numerals, plain_number
 from quorum.arithmetic.steps import Claim
 from quorum.arithmetic.trace import Trace
+from quorum.arithmetic.wording import decides
 from quorum.arithmetic.work import TooMuchWork, calculating
 from quorum.types import Correction
-
-_DECIDES = re.compile(
-    r"(?<![<>=-])[<>≤≥](?![<>])|\\[lg]eq?\b|\b(?:(?:is|are|not) (?:still )?(?:\w+er|more|less) than|exceeds?|enough"
-    r"|max\(|min\(|choose|better|best|divisible|remainder|wait\b|mistake|incorrect|error|oops"
-    r"|(?:larg|small|high|low|great|cheap|bigg|clos)e(?:st\b|r(?! [a-z]+s\b)))",  # but not "smaller pieces"
-    re.IGNORECASE,
-)
-_COMPARES = re.compile(r"\bcompar(?:e|ing|ison)\b", re.IGNORECASE)  # which may also mean to subtract
-_ASKS_DIFFERENCE = re.compile(r"\bhow (?:much|many) (?:more|less|fewer)\b|\bdifference\b", re.IGNORECASE)
-_NOT_A_NUMBER = re.compile(r"\\(?!text|[$%,! ])|[π√!^]")
 
 
 def recalculate(text: str, answer: str, problem: str = "") -> tuple[str, tuple[Correction, ...]]:
     """The solution with corrected numbers, and each correction. There are none unless they change the answer."""
-    written = numerals(answer)
-    if (
-        len(written) != 1
-        or _NOT_A_NUMBER.search(re.sub(EXPONENT, "", answer))
-        or len(text) > MAX_CHARS
-        or "```" in text
-    ):
+    number = plain_number(answer)
+    if number is None or len(text) > MAX_CHARS or "```" in text:
         return text, ()
     found, is_complete = read_claims(text, problem)
     if is_complete and not all(claim.is_right for claim in found):
         with calculating(), suppress(ArithmeticError, TooMuchWork):
-            return _rewritten(text, _permitted_changes(written[0], text, found, problem))
+            return _rewritten(text, _permitted_changes(number, text, found, problem))
     return text, ()
 
 
@@ -51,18 +36,13 @@ def _permitted_changes(answer: Numeral, text: str, found: Sequence[Claim], probl
     if len(written) == MAX_NUMBERS:
         return {}
     changes = trace.follow(written, found)
-    if not trace.leads_to(answer) or _decides(text[min(changes).start :], problem):
+    if not trace.leads_to(answer) or decides(text[min(changes).start :], problem):
         return {}
     again = list(judged((claim.equation.with_numbers(lambda old: changes.get(old, old)) for claim in found), problem))
     holds = len(again) == len(found) and all(
         new.is_right or not old.is_right for old, new in zip(found, again, strict=True)
     )
     return changes if holds else {}
-
-
-def _decides(text: str, problem: str) -> bool:
-    """Whether words draw a conclusion from the numbers, which other numbers might not support."""
-    return bool(_DECIDES.search(text) or (_COMPARES.search(text) and not _ASKS_DIFFERENCE.search(problem)))
 
 
 def _rewritten(text: str, changes: dict[Numeral, Numeral]) -> tuple[str, tuple[Correction, ...]]:

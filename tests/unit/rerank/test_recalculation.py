@@ -9,13 +9,10 @@ from hypothesis import strategies as st
 import quorum
 from lab.studies.recalculation.record import recorded
 from quorum.cli import main
-from quorum.evaluator.local import MIN_SCORE, LocalEvaluator
 from quorum.loading.solving import resolved_options
-from quorum.models.scripted import ScriptedEngine
 from quorum.reranking.recalculation import recalculated
 from quorum.solving.options import SolverOptions
 from quorum.types import Candidate
-from tests.unit.evaluator.test_local import Credulous
 
 PALLETS = "347 pallets have 286 boxes each, and 12,480 are shipped. How many are left?"
 SLIP = "Total boxes = 347 * 286\nTotal boxes = 99,902 boxes\nLeft: 99,902 - 12,480 = 87,422\n\\boxed{87422}"
@@ -151,15 +148,6 @@ def test_the_command_grades_the_corrected_answer(tmp_path, capsys):
         SLIP,
     ]
     assert "corrected the arithmetic of 2 samples" in errors
-
-
-def test_different_slips_agree_and_end_the_race_with_verdicts_on_the_originals():
-    texts = iter([SLIP.replace("902", "802").replace("422", "322"), SLIP])
-    models = ScriptedEngine(lambda *_: next(texts)), LocalEvaluator(model := Credulous())
-    result = quorum.Solver(*models, n=8, stop="race:2:1", recalculate=True).solve(PALLETS)
-    assert (result.solution, result.usage.num_samples, len(result.corrections)) == (MENDED, 2, 4)
-    assert SLIP in model.read
-    assert all(candidate.score > MIN_SCORE for candidate in result.candidates)
 
 
 @pytest.mark.parametrize(

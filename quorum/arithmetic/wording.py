@@ -1,0 +1,68 @@
+"""What words say about the numbers: how they are to be rounded, and whether a conclusion rests on them."""
+
+import re
+from functools import lru_cache
+
+_ASKS_NEAREST = re.compile(
+    r"\bnearest\b|\bround(?:ed)?(?: \w+){0,3} to\b|\bto the (?:cent|penny)\b"
+    r"|(?:\d|one|two|three|four) ?(?:dp\b|decimal)"
+    r"|\b(?:redonde|arredond|arrond|arroton|gerundet|runde\b)",
+    re.IGNORECASE,
+)
+_DIRECTED = re.compile(
+    r"\b(?:round\w* (?:\w+ )?(?:up|down)|full|complete|at least|at most"
+    r"|arriba|abajo|cima|baixo|supérieure?|inférieure?|eccesso|difetto|(?:auf|ab)(?:ge)?runde\w*|runde\b.{0,40}\b(?:auf|ab)\.)\b",
+    re.IGNORECASE,
+)
+_WHOLE_THINGS = re.compile(r"\b(?:can(?:not|'t| only)|must|need(?:s|ed)? \w+ (?:more|extra)|started|partial)\b")
+# A sentence that looks at a digit or at the fractional part, or at which neighbour is closer, in order to round
+_SENTENCE = re.compile(r"(?:[^.\n]|\.(?=\d))++")
+_ABOUT_ROUNDING = re.compile(r"\bround|\bdecimal (?:place|part)|\bdigit\b|ths place", re.IGNORECASE)
+_HALF = re.compile(
+    r"(?:(?:is|are|not) (?:less|more|greater|smaller|larger|higher|lower) than(?: or equal to)?|[<>≤≥]|\\[lg]eq?)"
+    r" ?(?:0?\.0*)?5(?!\d|[.,]\d)"
+)
+_DECIDES = re.compile(
+    r"(?<![<>=-])[<>≤≥](?![<>])|\\[lg]eq?\b|\b(?:(?:is|are|not) (?:still )?(?:\w+er|more|less) than|exceeds?|enough"
+    r"|max\(|min\(|choose|better|best|divisible|wait\b|mistake|incorrect|error|oops"
+    r"|(?:an?|no|with|without) remainder|remainder (?:of |is |= )?\$?\d|remainder when"  # but not "sell the remainder"
+    r"|(?:larg|small|high|low|great|cheap|bigg|clos)e(?:st\b|r(?! [a-z]+s\b)))",  # but not "smaller pieces"
+    re.IGNORECASE,
+)
+_COMPARES = re.compile(r"\bcompar(?:e|ing|ison)\b", re.IGNORECASE)  # which may also mean to subtract
+_ASKS_DIFFERENCE = re.compile(r"\bhow (?:much|many) (?:more|less|fewer)\b|\bdifference\b", re.IGNORECASE)
+
+
+@lru_cache(maxsize=64)
+def asks_nearest(problem: str) -> bool:
+    """Whether a question wants its answer rounded to the nearest value, whatever the solution says on the way."""
+    return bool(_ASKS_NEAREST.search(problem)) and not is_directed(problem)
+
+
+def is_directed(text: str) -> bool:
+    """Whether a number may have been rounded up or down on purpose."""
+    return _DIRECTED.search(text) is not None
+
+
+def counts_whole_things(text: str) -> bool:
+    """Whether a solution gives a reason to round in one direction, as "we cannot hire half a bus" does."""
+    return _WHOLE_THINGS.search(text) is not None
+
+
+def decides(text: str, problem: str) -> bool:
+    """Whether words draw a conclusion from the numbers, which other numbers might not support.
+
+    "0.2 is less than 0.5, so we round down" is no conclusion, if the question asks to round to the nearest.
+    """
+    if asks_nearest(problem):
+        text = _without_rounding(text)
+    return bool(_DECIDES.search(text) or (_COMPARES.search(text) and not _ASKS_DIFFERENCE.search(problem)))
+
+
+def _without_rounding(text: str) -> str:
+    def shortened(sentence: re.Match[str]) -> str:
+        if not _ABOUT_ROUNDING.search(sentence[0]):
+            return sentence[0]
+        return re.sub(r"\bcloser to\b|\b(?:5 or|next) (?:greater|higher)\b", "", _HALF.sub("", sentence[0]))
+
+    return _SENTENCE.sub(shortened, text)
