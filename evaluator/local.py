@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple, Self
 
 from quorum.answers.extract import without_thinking
-from quorum.arithmetic.claims import false_calculations
+from quorum.arithmetic.consequences import harmful_calculations
 from quorum.evaluator.shown_work import Effort, effort, without_remarks
 from quorum.evaluator.verdict import score_of
 from quorum.models.base_evaluator import BaseEvaluator
@@ -18,7 +18,7 @@ VERDICT = "\n\nThe above candidate solution is"
 
 
 class Weights(NamedTuple):
-    """A logistic regression of correctness on the verdict's log-odds, and on whether a calculation is false."""
+    """A logistic regression of correctness on the verdict's log-odds, and on whether a false calculation matters."""
 
     bias: float
     verdict: float
@@ -38,7 +38,7 @@ MAX_SCORES: dict[Effort, float] = {"no answer": 0.05, "bare answer": 0.5, "worke
 
 def local_score(problem: str, text: str, logit: float, weights: Weights) -> float:
     """The score of a text that got this verdict. Texts without work keep their order among themselves."""
-    score = weights.score(logit, bool(false_calculations(text, problem)))
+    score = weights.score(logit, bool(harmful_calculations(text, problem)))
     return score if weights == RAW else score * MAX_SCORES[effort(text, problem)]
 
 

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from sklearn.linear_model import LogisticRegression
 
 from lab.studies.local_verifier.record import right_and_wrong
-from quorum.arithmetic.claims import false_calculations
+from quorum.arithmetic.consequences import harmful_calculations
 from quorum.evaluator.local import Weights
 from quorum.reranking.grading.grade import GradedProblem, grade_rows
 from quorum.samples import Row
@@ -21,7 +21,7 @@ def logit_of(row: Row) -> float:
 
 def scored(rows: Sequence[Row], weights: Weights) -> Sequence[GradedProblem]:
     def with_score(row: Row) -> Row:
-        is_false = bool(false_calculations(row.generation, row.problem))
+        is_false = bool(harmful_calculations(row.generation, row.problem))
         score = weights.score(logit_of(row), is_false)
         return row.model_copy(update={"reward_model_score": score, "false_calculation": float(is_false)})
 

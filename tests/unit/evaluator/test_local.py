@@ -104,3 +104,13 @@ def test_the_model_reads_a_long_solution_up_to_its_box():
     solution = "We have 8 cases.\n\n" + "The next one has 2 points.\n\n" * 150 + "Thus, there are \\(\\boxed{8}\\)."
     LocalEvaluator(model := Credulous()).score(QUESTION, [solution])
     assert solution in model.read
+
+
+def test_a_slip_that_cannot_have_changed_the_answer_costs_nothing():
+    question = "43 children eat 2.5 slices each, and a pizza has 8. How many pizzas do I order?"
+    exact, harmless = (
+        f"43 * 2.5 = 107.5\n107.5 / 8 = {pizzas}\nRound up to 14.\n\\boxed{{14}}" for pizzas in (13.4375, 13.3375)
+    )
+    harmful = "43 * 2.5 = 117.5\n117.5 / 8 = 14.6875\nRound up to 15.\n\\boxed{15}"
+    scores = LocalEvaluator(Credulous()).score(question, [exact, harmless, harmful])
+    assert scores[0] == scores[1] > scores[2]
