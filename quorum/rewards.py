@@ -63,9 +63,14 @@ def compute_score(
 
     verl passes no prompt, so the question comes from `extra_info`: its `question`, `problem` or `prompt`. Without one,
     a copy of the question's formula is rewarded. If your prompt ends in `<think>`, put it there as `prompt`.
+    For Countdown, the ground truth may be a mapping with `target` and `numbers`.
     """
     info = extra_info if isinstance(extra_info, Mapping) else {}
     question = next((info[name] for name in QUESTION if isinstance(info.get(name), str) and info[name]), None)
+    if isinstance(ground_truth, Mapping) and {"target", "numbers"} <= ground_truth.keys():
+        numbers = ", ".join(map(str, ground_truth["numbers"]))
+        ground_truth = ground_truth["target"]
+        question = f"Using all the numbers {numbers} once, write an expression that equals {ground_truth}."
     return _reward(solution_str, _expected([ground_truth]), info.get("prompt"), question, tolerance=tolerance)
 
 

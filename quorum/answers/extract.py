@@ -5,6 +5,7 @@ from functools import lru_cache
 
 from quorum.answers.comparing.equivalence import is_correct
 from quorum.answers.finding.boxes import ANSWER_TAG, find_boxes
+from quorum.answers.finding.calculations import miscalculates
 from quorum.answers.finding.thinking import final_marker, opens_thinking, split_thinking, without_thinking
 from quorum.answers.parsing.notations import as_in, asked_base
 from quorum.answers.policy import Policy
@@ -81,8 +82,9 @@ def solves(text: str, *, problem: str, expected: str, policy: Policy = Policy())
     The second counts for answers in words, such as "all integers above 2", from which extraction takes a number.
     """
     expected = expected if problem else as_in(expected, text)
-    if is_correct(extract_answer(text, problem=problem or None), problem=problem, expected=expected, policy=policy):
-        return True
+    answer = extract_answer(text, problem=problem or None)
+    if answer and is_correct(answer, problem=problem, expected=expected, policy=policy):
+        return bool(problem) or not miscalculates(answer, text, expected)
     return (
         asked_base(problem) is None
         and "\\boxed" not in text

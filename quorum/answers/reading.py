@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from quorum.answers.comparing.asked import as_asked
 from quorum.answers.comparing.choices import has_choices
 from quorum.answers.finding.boxes import is_empty_box
+from quorum.answers.finding.calculations import with_calculation
 from quorum.answers.finding.endings import CLOSING_TAG, Ending, end_of_solution, ending, is_broken
 from quorum.answers.finding.forms import Form, all_parts, asked_form, form_of, in_form, offered_words, rounded_form
 from quorum.answers.finding.marks import MAX_SOLUTION, find_answer, guess, in_sentence, last_firm
@@ -192,6 +193,7 @@ class _Sample:
         if answer is None and self.problem is not None and has_choices(self.problem):
             answer = chosen_letter(solution.strip().rpartition("\n")[2])
         answer = answer and rounded_form(answer, solution, problem)
+        answer = answer and with_calculation(answer, solution, statement.start if statement else None, problem)
         runs_on = is_cut_off is None and is_closed and is_marked and is_broken(solution)
         reading = Reading(self._asked(answer), is_marked, is_cut_off=runs_on, has_reasoning=bool(self.closed))
         return reading if end is None else self._in_doubt(reading, end)

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from quorum.answers import Grouping, as_asked, is_settled
+from quorum.answers.comparing.asked import as_graded
 from quorum.answers.comparing.copies import COPY
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError
@@ -167,7 +168,7 @@ def _open_questions(problem: ProblemRows, grouping: Grouping, policy: Policy) ->
     for answer, label in zip(problem.answers, grouping.labels, strict=True):
         if answer is None or label is None or label == grouping.correct or label in questions:
             continue
-        asked = as_asked(answer, problem.text, expected=problem.expected)
+        asked = as_graded(answer, problem.text, problem.expected)
         if asked != COPY and not is_settled(candidate=asked, expected=expected, policy=policy):
             questions[label] = JudgedPair(problem.text, problem.expected, answer)
     return questions

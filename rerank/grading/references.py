@@ -5,10 +5,12 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
-from quorum.answers import Grade, grade, is_correct
+from quorum.answers import Grade, grade, has_choices, is_correct
 from quorum.answers.comparing.keys import canonical
+from quorum.answers.comparing.puzzles import INTEGER, MIN_NUMBERS, asks_for_value, graded_puzzle
 from quorum.answers.comparing.tolerance import is_within
 from quorum.answers.finding.endings import has_open_brace
+from quorum.answers.finding.question import numbers_in
 from quorum.answers.policy import Policy
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.samples.fields.parse import shown
@@ -16,7 +18,7 @@ from quorum.samples.fields.parse import shown
 DIGITS = 3
 MIN_SHARE, MIN_PROBLEMS = 0.02, 3
 TOLERANCE, MIN_GAIN = "1%", 0.05
-MIN_PUZZLES = 20
+MIN_PUZZLES, MIN_GIVEN = 20, 0.9
 _DECIMAL = re.compile(r"\.\d\d|\.\d\s?(?:e|\\times)")
 
 
@@ -32,15 +34,29 @@ def cut_reference_notes(problems: Sequence[GradedProblem]) -> list[str]:
 
 
 def puzzle_notes(problems: Sequence[GradedProblem]) -> list[str]:
-    """A note if many problems share one expected answer. The game of 24 asks for a calculation, not for its result."""
-    answers = {problem.problem.expected_answer for problem in problems}
-    if len(problems) < MIN_PUZZLES or len(answers) > 1 or (answer := answers.pop()) is None:
+    """A note if the expected answers look like the targets of puzzles whose rules the grader cannot read."""
+    pairs = [(problem.problem.text, problem.problem.expected_answer) for problem in problems]
+    unchecked = [(question, answer) for question, answer in pairs if answer and not graded_puzzle(question, answer)]
+    if len(unchecked) < MIN_PUZZLES:
+        return []
+    num_given = sum(_may_be_target(answer, question) for question, answer in unchecked)
+    if len({answer for _, answer in pairs}) == 1:
+        sign = f"All {len(problems):,} problems expect {shown(unchecked[0][1])}."
+    elif num_given >= MIN_GIVEN * len(unchecked):
+        sign = f"In {num_given:,} of {len(problems):,} problems, the question gives the expected answer."
+    else:
         return []
     return [
-        f"All {len(problems):,} problems expect {shown(answer)}. Only the stated result is compared, so the accuracy "
-        "is too high if the problems ask how to reach it. In that case, write your own checker's grades to "
-        "`symbolic_correct`, and remove the expected answers."
+        f"{sign} Only the stated result is compared, so the accuracy is too high if the problems ask how to reach it. "
+        "In that case, write your own checker's grades to `symbolic_correct`, and remove the expected answers."
     ]
+
+
+def _may_be_target(answer: str, question: str) -> bool:
+    if answer not in question or not INTEGER.fullmatch(answer):
+        return False
+    numbers = numbers_in(question)
+    return answer in numbers and len(numbers) > MIN_NUMBERS and not (asks_for_value(question) or has_choices(question))
 
 
 def rounding_notes(problems: Sequence[GradedProblem], policy: Policy) -> list[str]:

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.answers import Grade, as_asked, extract_answer, grade, is_settled
+from quorum.answers.comparing.asked import as_graded
 from quorum.answers.comparing.copies import COPY
 from quorum.answers.finding.thinking import without_thinking
 from quorum.answers.policy import Policy
@@ -112,7 +113,7 @@ def _graded(
         fields: dict[str, Any] = {"predicted_answer": answer, "cluster": label, "why": ""}
         if expected is not None:
             is_read = answer is not None and (re_extract or not row.is_extracted)
-            asked = None if answer is None else as_asked(answer, problem.problem.text, expected=expected)
+            asked = None if answer is None else as_graded(answer, problem.problem.text, expected)
             wanted = as_asked(expected, problem.problem.text, expected=expected)
             why = _why(
                 row, asked, wanted, policy, is_correct=is_correct, is_read=is_read, is_cut_off=candidate.is_cut_off

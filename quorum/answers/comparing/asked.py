@@ -10,9 +10,11 @@ from itertools import permutations
 from quorum.answers.comparing.choices import as_choice, choice_texts
 from quorum.answers.comparing.copies import COPY, FORMULA, leaves_work_undone
 from quorum.answers.comparing.differences import says_something_else
-from quorum.answers.comparing.keys import canonical, key_of
+from quorum.answers.comparing.keys import canonical, key_of, syntax_tree
 from quorum.answers.comparing.numeric import INTEGER_LETTERS
+from quorum.answers.comparing.puzzles import INTEGER, graded_puzzle
 from quorum.answers.guard import guarded
+from quorum.answers.parsing import nodes
 from quorum.answers.parsing.cleaning import clean
 from quorum.answers.parsing.lexer import UNIT_LETTERS, tokenize
 from quorum.answers.parsing.names import is_name, items, sides
@@ -33,12 +35,22 @@ def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
 
     Args:
         expected: given for grading only. Variables may then be renamed, so the result is not meant to be shown.
-            An answer that only hands the question back becomes `COPY`.
+            An answer that only hands the question back becomes `COPY`, and so does one that breaks a puzzle's rules.
     """
+    if expected and (puzzle := graded_puzzle(problem, expected)):
+        return puzzle.target if answer == expected else puzzle.reached_by(answer) or COPY
     asked = _finished(answer, problem) if answer == expected else _in_asked_form(answer, problem, expected)
     if not expected or answer == expected:
         return asked
     return COPY if leaves_work_undone(asked, problem, _finished(expected, problem)) else asked
+
+
+@guarded(lambda answer: f"{answer} {_UNDECIDED}", "its grade is unknown")
+def as_graded(answer: str, problem: str, expected: str) -> str:
+    """`as_asked` for a sample's answer. A puzzle's target may be the reference, but is no answer to the puzzle."""
+    if answer == expected and INTEGER.fullmatch(expected) and graded_puzzle(problem, expected):
+        return COPY
+    return as_asked(answer, problem, expected=expected)
 
 
 @lru_cache(maxsize=4_096)
@@ -47,7 +59,7 @@ def _finished(expected: str, problem: str) -> str:
 
 
 def _in_asked_form(answer: str, problem: str, expected: str | None) -> str:
-    answer = as_in(answer, problem)
+    answer = _with_separators_decided(answer, problem, expected)
     if expected and max(len(answer), len(expected)) <= _MAX_REWRITTEN:
         answer = _as_code_list(_as_rounded(answer, problem, expected), problem, expected)
     if (
@@ -61,7 +73,7 @@ def _in_asked_form(answer: str, problem: str, expected: str | None) -> str:
     if expected and "=" in expected and _BARE_TUPLE.match(answer):
         answer = _with_names(answer, problem, expected)
     if "=" in answer and len(answer) <= _MAX_REWRITTEN:
-        answer = _with_name_decided(answer, expected) if expected else answer
+        answer = _with_name_decided(_asked_item(answer, problem, expected), expected) if expected else answer
         answer = _in_asked_order(_without_asked_expression(answer, problem), problem, expected)
     if (letter := as_choice(answer, problem, expected)) is not None:
         is_copy = letter not in answer and leaves_work_undone(
@@ -89,6 +101,23 @@ _WORD = re.compile(
     r"\$?(?:\\(?:text|math)[a-z]*\{)?(?!(?i:yes|no|true|false)\b)([A-Za-z][A-Za-z ]{0,40}[A-Za-z])\}?\$?"
 )
 _ASKS_LETTERS = re.compile(r"\bconcatenat|\banagram|\b(?:en|de)(?:cod|crypt)|\bletters of\b", re.IGNORECASE)
+
+
+_ONE_POINT = re.compile(r"(?<![\d.,])[1-9]\d{0,2}\.\d\d[1-9](?![.,]?\d)")
+_SHOWS_SEPARATORS = re.compile(r"\d,\d|\d\.\d{3}(?!\d)")
+
+
+def _with_separators_decided(answer: str, problem: str, expected: str | None) -> str:
+    """`70.000` is 70000 after a German question. `2.375` may be a decimal, since models often reply in English.
+
+    It stays one, unless the question's own numbers or the expected answer show that a point separates thousands.
+    """
+    converted = as_in(answer, problem)
+    if converted == answer or not _ONE_POINT.search(answer):
+        return converted
+    if expected is None:
+        return converted if _SHOWS_SEPARATORS.search(problem) else answer
+    return answer if key_of(answer) == key_of(as_in(expected, problem)) else converted
 
 
 ASKS_ROUNDED = re.compile(r"\b(?:approximat|estimate|round(?:ed)?\b|nearest|decimal|significant (?:fig|dig))", re.I)
@@ -196,6 +225,9 @@ def _tokens(formula: str) -> str:
     return "".join(token.value for token in tokenize(clean(formula)) if token.value not in "{}").rstrip("=?_")
 
 
+_SINGLE_VALUES = (nodes.Number, nodes.Negative, nodes.Binary, nodes.Apply, nodes.Quantity, nodes.Degree)
+
+
 @lru_cache(maxsize=4_096)
 def _asked_expressions(problem: str) -> frozenset[str]:
     """The formulas that follow words such as "Find" or "the value of"."""
@@ -205,6 +237,17 @@ def _asked_expressions(problem: str) -> frozenset[str]:
         if formula and len(formula[0]) <= _MAX_REWRITTEN:
             found.append(_tokens(formula[0]))
     return frozenset(found) - {""}
+
+
+def _asked_item(answer: str, problem: str, expected: str) -> str:
+    """Of `g(x) = 3x and g(2) = 6`, the one equation for what the problem asks, if a single value is expected."""
+    equations = [sides(item) for item in items(clean(answer)) if item.strip()]
+    if len(equations) < 2 or any(len(equation) < 2 for equation in equations):
+        return answer
+    if len(items(clean(expected))) > 1 or not isinstance(syntax_tree(expected), _SINGLE_VALUES):
+        return answer
+    asked = [equation for equation in equations if _tokens(equation[0]) in _asked_expressions(problem)]
+    return "=".join(asked[0]).strip() if len(asked) == 1 else answer
 
 
 def _without_asked_expression(answer: str, problem: str) -> str:

@@ -12,14 +12,19 @@ from quorum.answers.parsing.shapes import Shape
 
 
 class AskedForm(NamedTuple):
-    """A pattern of the words that ask for a form, and a problem with an accepted and a refused answer.
+    """A form, and how a problem asks for it.
 
-    An answer must `fit` at least as well as the reference, so words that only resemble an instruction do little harm.
+    Attributes:
+        words: a pattern of the words that name the form.
+        fit: how well an answer has the form. It must fit at least as well as the reference.
+        example: a problem with an accepted and a refused answer.
+        verbs: a pattern of verbs that stories use too, as in "reduce it by half". They need a formula to work on.
     """
 
     words: str
     fit: Callable[[Shape], Any]
     example: tuple[str, str, str]
+    verbs: str = ""
 
 
 def _expanded(shape: Shape) -> int:
@@ -70,38 +75,55 @@ def is_scientific(shape: Shape) -> bool:
 
 
 _START = r"(?:^|[.,:?$)] |\b(?:and|then|please|you|completely|fully) )"  # of an instruction
+_THE_ANSWER = r" (?:your (?:answer|result)|completely|fully|and simplify)\b"
+_THE_FORMULA = r"(?: th(?:e|is) (?:\w+ )?(?:expression|polynomial)|[.:])"
 FORMS = {
     "expanded": AskedForm(
-        rf"{_START}(?:expand|multiply|distribute)\b|expanded form"
-        r"|(?:calculate|compute|the product)\b[^.?=]{0,99}\)(?:[\s*$]|and)*\(",
+        rf"\bexpanded form|\bexpand{_THE_ANSWER}|{_START}expand{_THE_FORMULA}",
         _expanded,
         ("Multiply (2x+6)(x^2-5x).", "2x^3-4x^2-30x", "2x(x+3)(x-5)"),
+        verbs=rf"{_START}(?:expand|multiply|distribute)\b"
+        r"|(?:calculate|compute|the product)\b[^.?=]{0,99}\)(?:[\s*$]|and)*\(",
     ),
     "factored": AskedForm(
-        rf"{_START}factor\b|\bfa[ckt]?tori[sz]|\bfactored\b|product of \w* ?factors|因[式数]分解|分解因式|множители",
+        rf"\bfa[ckt]?tori[sz]|\bfactored\b(?! in| out)|product of \w* ?factors|因[式数]分解|分解因式|множители"
+        rf"|\bfactor{_THE_ANSWER}|{_START}factor{_THE_FORMULA}",
         _factored,
         ("Factor 2x^2-8.", "2(x-2)(x+2)", "(2x-4)(x+2)"),
+        verbs=rf"{_START}factor\b(?! in\b)",
     ),
     "prime factors": AskedForm(
-        r"prime (?:factori[sz]|decomp)|(?:product of|into) (?:\w+ ){0,2}prime|\bfactor(?:i[sz]e)? \$?\d+\$?[. ]",
+        r"prime (?:factori[sz]|decomp)|(?:product of|into) (?:\w+ ){0,2}prime(?:s\b| (?:number|factor|power))",
         _has_prime_factors,
         ("Find the prime factorization of 735.", "3 * 5 * 7^2", "15 * 49"),
+        verbs=r"\bfactor(?:i[sz]e)? \$?\d+\$?[. ]",
     ),
     "lowest terms": AskedForm(
-        rf"(?:lowest|simplest) terms|simplest form|(?:reduced|simplified|irreducible) fraction|{_START}reduce\b",
+        rf"(?:lowest|simplest) terms|simplest form|(?:reduced|simplified|irreducible) fraction|\breduce{_THE_ANSWER}",
         _is_in_lowest_terms,
         ("Write 0.35 as a fraction in lowest terms.", "7/20", "35/100"),
+        verbs=rf"{_START}reduce\b(?![^.?]{{0,60}}\b(?:by|to (?:a |one )?(?:half|third|quarter))\b)",
     ),
     "simplest radical form": AskedForm(
-        r"simpl\w+ radical form|rationali[sz]e", _has_simple_roots, ("Rationalize 2/sqrt(8).", "sqrt(2)/2", "1/sqrt(2)")
+        r"simpl\w+ radical form|rationali[sz]\w+ (?:\w+ )?denominator",
+        _has_simple_roots,
+        ("Rationalize 2/sqrt(8).", "sqrt(2)/2", "1/sqrt(2)"),
+        verbs=r"\brationali[sz]e",
     ),
     "a power": AskedForm(
-        r"\bas an? (?:single )?power\b|\bin (?:exponent\w*|index) (?:form|notation)",
+        r"\bas an? (?:single )?power(?= with|[^\w ]|$)|\bin (?:exponent\w*|index) (?:form|notation)",
+        lambda shape: bool(_power_base(shape)),
+        ("Write 64 as a power.", "2^6", "64"),
+    ),
+    "a power of a base": AskedForm(
+        r"\b(?:as an? (?:single )?power|in (?:exponent\w*|index) (?:form|notation))"
+        r",? (?:of|(?:with|using) (?:\w+ )?base)\b",
         _power_base,
         ("Write 64 as a power of 2.", "2^6", "8^2"),
     ),
     "a completed square": AskedForm(
-        r"complet\w+[ -](?:the )?square|vertex form|the form \W{0,2}a?\(x ?[-+] ?[a-z]\)\^",
+        r"\bcomplet(?:e|ed|ing)[ -](?:the )?square(?=[^\w ]|$| (?:form?|to|in|on|of|and|method)\b| [^a-z]| [a-z]\b)"
+        r"|vertex form|the form \W{0,2}a?\(x ?[-+] ?[a-z]\)\^",
         _is_completed_square,
         ("Complete the square: x^2+6x+5.", "(x+3)^2-4", "(x+1)(x+5)"),
     ),
@@ -112,7 +134,53 @@ FORMS = {
     ),
 }
 
+_REACH = 100  # characters before the words of a form
+_SENTENCE_END = re.compile(r"[.?!](?=\s|\Z)|[。？]")
+_ASKS = re.compile(
+    r"\b(?:answers?|results?|what|how|which)\b|(?:^|[,:;$)] |\b(?:and|then|please) )\W*"
+    r"(?:write|rewrite|express|give|find|state|enter|leave|put|convert|simplify|compute|calculate|determine|evaluate"
+    r"|factori[sz]e|factor|expand|reduce|rationali[sz]e|complete)\b",
+    re.MULTILINE,
+)
+# Before the words of a form, these make it a fact of the story or a method.
+_NOT_FOR_THE_ANSWER = re.compile(
+    r"(?:\b(?:is|are|was|were|been)(?: (?:already|now|an?|given|written|shown|expressed|listed|in|as))*"
+    r"|\b(?:use|using|by|from)(?: (?:the|a|its|their|prime))*) \Z"
+)
+_DECLINED = re.compile(r"(?:\bnot|n['’]t|\bno need|\bwithout)(?! forget)(?: \w+){0,6} \Z")
+_MUST_BE = re.compile(r"\b(?:answers?|results?|what) (?:is|are) (?:\w+ ){0,2}\Z")
+_NEED_NOT = re.compile(r"\b(?:if you (?:like|wish|want)|or (?:as )?an? decimal|decimal or|optional)")
+
+
+@lru_cache(maxsize=1_024)
+def mentioned_forms(problem: str) -> list[AskedForm]:
+    """The forms whose words or verbs occur. They count if the question has a formula to put into that form."""
+    text = problem.lower()
+    return [
+        form
+        for form in FORMS.values()
+        if _requests(form.words, text, in_question=False) or (form.verbs and re.search(form.verbs, text, re.MULTILINE))
+    ]
+
 
 @lru_cache(maxsize=1_024)
 def asked_forms(problem: str) -> list[AskedForm]:
-    return [form for form in FORMS.values() if re.search(form.words, problem.lower(), re.MULTILINE)]
+    """The forms that a question or an instruction names for the answer. They count without a formula."""
+    return [form for form in mentioned_forms(problem) if _requests(form.words, problem.lower(), in_question=True)]
+
+
+def _requests(words: str, text: str, *, in_question: bool) -> bool:
+    for found in re.finditer(words, text, re.MULTILINE):
+        start = max((end.end() for end in _SENTENCE_END.finditer(text, 0, found.start() + 1)), default=0)
+        end = _SENTENCE_END.search(text, found.end() - 1)
+        stop = end.end() if end else len(text)
+        before, sentence = text[start : found.start()][-_REACH:], text[start:stop]
+        if _NEED_NOT.search(sentence) or _DECLINED.search(before):
+            continue
+        if not in_question:
+            return True
+        is_fact = _NOT_FOR_THE_ANSWER.search(before) and not _MUST_BE.search(before)
+        is_last = not text[stop:].strip()
+        if not is_fact and (is_last or _ASKS.search(sentence)):
+            return True
+    return False

@@ -3,16 +3,18 @@
 import re
 from collections.abc import Iterator
 from functools import lru_cache
+from itertools import pairwise
 
-from quorum.answers.comparing.asked_forms import asked_forms, is_scientific
+from quorum.answers.comparing.asked_forms import asked_forms, is_scientific, mentioned_forms
 from quorum.answers.comparing.keys import key_of, node_key, syntax_tree
+from quorum.answers.comparing.puzzles import stated_puzzle
 from quorum.answers.comparing.tolerance import is_within
 from quorum.answers.guard import guarded
 from quorum.answers.parsing import nodes
 from quorum.answers.parsing.cleaning import clean
 from quorum.answers.parsing.nodes import Node
 from quorum.answers.parsing.notations import with_number
-from quorum.answers.parsing.shapes import shape_of
+from quorum.answers.parsing.shapes import Shape, shape_of
 from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
 
 COPY = "a copy from the question"  # what such an answer is graded as
@@ -24,6 +26,10 @@ _PROSE = re.compile(  # what separates formulas that have no delimiters
     r"(?<![\\A-Za-z])(?!(?:sqrt|sin|cos|tan|log|ln|pi|gcd|lcm)(?![a-z]))[A-Za-z]{2,}(?![\w^])(?<![xyz]{2})(?:['’]s)?"
     r"|[.,;:](?!\S)|[?\n$]|=\s*(?=[?？_]|\Z)|\S*[à-öø-ž]\S*|[\u0400-\u0fff\u3000-\ud7ff？，：]+"
 )
+_PRODUCT = re.compile(  # of variables beside a sign, as in `ab + 2ac`, which would otherwise be taken for words
+    r"(?:(?<=[-+(\d])|(?<=[-+] ))[a-dmnp-z]{2,3}(?![A-Za-z])(?<!and)"
+    r"|(?<![\\A-Za-z])(?!(?:and|add|sum|was|by|as|at)\b)[a-dmnp-z]{2,3}(?= ?[-+])"
+)
 _LAYOUT = re.compile(r"\\(?:begin|end)\{(?:align|equation|gather|eqnarray)\w*\*?\}")
 _OPERATORS = {
     "times": "*", "multiplied by": "*", "plus": "+", "minus": "-", "divided by": "/", "squared": "^2", "cubed": "^3",
@@ -34,8 +40,19 @@ _NOTATION = re.compile(r"(?<=[\dA-F)])_\{?(?!10\b)(\d+)|\\(overline)\{?\d")  # a
 _NUMERAL = re.compile(r"\.\d*\\overline\{?\d+|(?<![\w.])(?<!_\{)(?=[A-F]*\d|[A-F]+_)[\dA-F]++(?!\.\d*\\overline)")
 _ASKS_WHICH = re.compile(r"\bwhich (?:\w+ )?(?:is|of)\b[^.?]{0,200}\b(?:larg|small|great|bigg|le[as]s)", re.IGNORECASE)
 _CONVERTS = re.compile(
-    r"\b(?:(?:re)?write|express|convert|change|turn)\b(?! down| (?:\w+ ){1,2}answer)|[\d$}%)] (?:as an?|in|to) "
-    r"(?:\w+ )?(?:decimal|fraction|percent|mixed)|\b(?:decimal|fraction) (?:form|equiv)|化[成为]",
+    r"\b(?:(?:re)?write|express|convert|change|turn)\b(?! down| (?:\w+ ){1,2}answer)(?:[^.?]|\.[\d\\]){0,200}?"
+    r"\b(?:as|to|into|in|using) (?:[\w-]+ ){0,3}(?:decimal|fraction|percent|mixed|ratio|form\b|notation|power|quotient)"
+    r"|[\d$}%)] (?:as an?|in|to) (?:\w+ )?(?:decimal|fraction|percent|mixed)"
+    r"|\b(?:decimal|fraction) (?:form|equiv)|化[成为]",
+    re.IGNORECASE,
+)
+_ASKS_MEASURE = re.compile(
+    r"\bhow (?:long|far|tall|high|wide|much)\b|\bwhat (?:fraction|share|part) of\b|\b(?:what is|find) (?:the|its) "
+    r"(?:\w+ )?(?:length|side|diameter|radius|distance|height|width|area|perimeter|volume|speed|probability|chance)\b",
+    re.IGNORECASE,
+)
+_ASKS_WORK = re.compile(
+    r"\b(?:simpl|reduc|rationali|express|(?:re)?writ|convert|evaluat|decimal|nearest|round)|how much is\b",
     re.IGNORECASE,
 )
 _E_NOTATION = re.compile(r"(?<=\d)[eE]\+?(-?\d+)\Z")
@@ -57,16 +74,59 @@ def leaves_work_undone(answer: str, problem: str, finished: str) -> bool:
     is_rounded = _DECIMAL.fullmatch(finished) and not _DECIMAL.fullmatch(answer)
     if not is_equal and not (is_rounded and is_within(key, key_of(finished), "10%")):
         return False
+    if is_equal and (puzzle := stated_puzzle(problem)) and puzzle.is_solved_by(finished):
+        return not puzzle.is_solved_by(answer)
     if is_equal and _keeps_notation(answer, problem, finished):
         return True
     own, wanted = (_result(syntax_tree(_E_NOTATION.sub(r"*10^{\1}", text)), key) for text in (answer, finished))
     if own is None or wanted is None or shape_of(own) == shape_of(wanted):
         return False
     if not is_equal:
-        return any(shape_of(own).contains(shape_of(given)) for given in _formulas(problem).get(key, ()))
-    if not all(form.fit(shape_of(own)) >= form.fit(shape_of(wanted)) for form in asked_forms(problem)):
+        is_copy = any(shape_of(own).contains(shape_of(given)) for given in _formulas(problem).get(key, ()))
+        return is_copy and not (_is_number(own) and _asks_measure(problem))
+    if _lacks_form(shape_of(own), shape_of(wanted), problem, key):
         return True
+    if _may_be_given_measure(own, finished, problem):
+        return False
     return any(_is_no_further(own, given, wanted, problem) for given in _formulas(problem).get(key, ()))
+
+
+def _lacks_form(answer: Shape, reference: Shape, problem: str, key: str) -> bool:
+    """Whether the answer lacks a form that is asked for, either by name or by a verb with a formula to work on."""
+    for form in mentioned_forms(problem):
+        wanted = form.fit(reference)
+        if form.fit(answer) >= wanted:
+            continue
+        if form in asked_forms(problem):
+            return True
+        if any(not form.fit(shape_of(given)) >= wanted for given in _with_value(problem, key)):
+            return True
+    return False
+
+
+def _with_value(problem: str, key: str) -> list[Node]:
+    """The formulas of a problem that have a value, also as products of neighbors: "Multiply x + 1 by x + 2"."""
+    trees = (syntax_tree(text) for text in list(_formula_texts(problem))[-_MAX_FORMULAS:])
+    factors = [tree for tree in trees if tree and nodes.variables(tree)]
+    products = [nodes.Binary("*", left, right) for left, right in pairwise(factors)]
+    return [*_formulas(problem).get(key, ()), *(product for product in products if _key(product) == key)]
+
+
+def _may_be_given_measure(own: Node, finished: str, problem: str) -> bool:
+    r"""Whether a story asks for a measure that equals a given one: a side of `\sqrt{8}`, and the circle's diameter.
+
+    A single root or fraction is then as finished as it would be in any other story.
+    """
+    if _DECIMAL.fullmatch(finished) or not _asks_measure(problem):
+        return False
+    match nodes.ungroup(own.value if isinstance(own, nodes.Quantity) else own):
+        case nodes.Apply("sqrt", (nodes.Number(),)) | nodes.Binary("/", nodes.Number(), nodes.Number()):
+            return True
+    return False
+
+
+def _asks_measure(problem: str) -> bool:
+    return _ASKS_MEASURE.search(problem) is not None and _ASKS_WORK.search(problem) is None
 
 
 def _is_no_further(own: Node, given: Node, wanted: Node, problem: str) -> bool:
@@ -159,6 +219,7 @@ def _formula_texts(problem: str) -> Iterator[str]:
     problem = _LAYOUT.sub("$", problem.replace("\\$", "")).replace("&=", "=")
     in_symbols = _OPERATOR.sub(lambda words: _OPERATORS[words[0]], problem.replace("$", ""))
     delimited = [found[found.lastindex or 0] for found in FORMULA.finditer(problem)]
+    in_symbols = _PRODUCT.sub(lambda letters: " ".join(letters[0]), in_symbols)
     texts = (text.strip().rstrip("=? ") for text in (*_PROSE.split(in_symbols), *delimited))
     return (text for text in texts if len(text) > 1)
 

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import Enum
 
-from quorum.answers.comparing.asked import as_asked
+from quorum.answers.comparing.asked import as_asked, as_graded
 from quorum.answers.comparing.keys import Canonical, canonical
 from quorum.answers.comparing.tolerance import is_within
 from quorum.answers.policy import Policy
@@ -18,7 +18,7 @@ def is_correct(answer: str | None, *, problem: str, expected: str, policy: Polic
     """Whether an answer to a problem equals the expected one, both read as the problem asks for them."""
     if answer is None:
         return False
-    answer, expected = (as_asked(text, problem, expected=expected) for text in (answer, expected))
+    answer, expected = as_graded(answer, problem, expected), as_asked(expected, problem, expected=expected)
     return grade(candidate=answer, expected=expected, policy=policy) is Grade.EQUAL
 
 

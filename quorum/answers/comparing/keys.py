@@ -352,6 +352,10 @@ _LONG_NUMBER = re.compile(r"-?[0-9]+(?:\.[0-9]+)?")
 _FRACTION = re.compile(r"(-?)(?:\\[dtc]?frac\{(-?[0-9]{1,18})\}\{([0-9]{1,18})\}|([0-9]{1,18})/([0-9]{1,18}))")
 _CHOICE = re.compile(r"(?:(?:option|choice|answer)\s*:?\s*\(?([A-Ha-h])\)?|([A-Ha-h])\)):?", re.IGNORECASE)
 _TRUTHS = {"true": "yes", "false": "no"}
+_AS_NUMBER = {"yes": "1", "true": "1", "no": "0", "false": "0"}
+_GLOSS = re.compile(
+    r"(?P<number>\d{1,9})(?:\s|\\[ ,;]|\\quad|\\text\{){1,4}\((?:\\text\{)?(?P<words>[A-Za-z -]{2,40})\}?\)\}?"
+)
 _WRAPPED = re.compile(r"\\(?:text|textbf|textit|mbox|textrm|textnormal)\s*\{([^{}]*)\}")
 _BASED = re.compile(r"\(?([0-9A-Z]{1,200})\)?_\{?(1[1-9]|2[0-9]|3[0-6])\}?")
 _RAISED = r"\s*+\^?\s*+\{?\s*+(?:\\(?:text\w*|mathrm|rm)\s*+\{?\s*+)?"
@@ -421,12 +425,21 @@ def _canonical(text: str, policy: Policy) -> Canonical:
 
 def _bare(text: str) -> str:
     """The answer without its name and its conditions, and with numbers in digits."""
-    cleaned = clean(text)
+    cleaned = _without_gloss(clean(text))
     if "=" in cleaned:
         cleaned = clean(without_name(without_qualifier(cleaned)))
     if wrapped := _WRAPPED.fullmatch(cleaned):
         cleaned = clean(wrapped[1])
     return without_qualifier(with_number(in_digits(without_scale_words(without_numerals(cleaned)))))
+
+
+def _without_gloss(cleaned: str) -> str:
+    """`1 (yes)` is 1 and `5 (five)` is 5, but `1 (no)` says two things."""
+    found = _GLOSS.fullmatch(cleaned) if "(" in cleaned else None
+    if found is None:
+        return cleaned
+    words = found["words"].lower()
+    return found["number"] if _AS_NUMBER.get(words, in_digits(words)) == found["number"] else cleaned
 
 
 @lru_cache(maxsize=4_096)

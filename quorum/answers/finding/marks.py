@@ -4,6 +4,7 @@ import re
 from functools import lru_cache
 from typing import NamedTuple
 
+from quorum.answers.finding.bare import is_bare_answer
 from quorum.answers.finding.boxes import Box, find_boxes, find_tags
 from quorum.answers.finding.conclusion import last_value, repeated_result
 from quorum.answers.finding.endings import end_of_solution
@@ -115,14 +116,16 @@ def last_firm(text: str, *, reach: int = MAX_SOLUTION) -> Statement | None:
 
 
 def guess(solution: str, *, last_number: bool, problem: str = "") -> str | None:
-    """The answer of a text that states none: the whole reply if it is a choice, or else the concluding value."""
+    """The answer of a text that states none: a whole reply that is a choice or a formula, else the concluding value."""
     line = solution.rfind("\n", 0, -_CONCLUSION_REACH) + 1
     reply = (solution[line:] if _DIGIT.search(solution, line) else solution).strip()
     if _SHORT_REPLY.fullmatch(reply):
         return tidy(reply)
     is_choice = "\n" not in reply and not reply.startswith("A:")  # which stands for "Answer:"
     letter, rest = split_choice(reply) if is_choice else ("", reply)
-    value = last_value(rest, problem) if last_number else None
+    if not last_number:
+        return None
+    value = rest if is_bare_answer(rest, problem) else last_value(rest, problem)
     return None if value is None else tidy(letter + value)
 
 

@@ -169,6 +169,8 @@ _SUBJECT = re.compile(
 _WRITTEN_OUT = re.compile(r"\s{0,3}(?:[^\W\d_]{1,20}\s){0,3}(?:[-+*/x×÷=]|\\times|\\div)\s{0,3}[$\d(\\]")
 _OWN_QUESTION = re.compile(r"[^?\n]{1,60}\?\s+(?=\S)")  # 10 or 12? 12.
 _COUNTED = re.compile(r"\b(?:[Ff]or|[Ww]ith|has|gets|got)\s\d{1,9}\s\Z")  # for 4 correct answers
+_OPEN_QUOTE = re.compile(r"(?<![^\s:*])'(?:[^'\n]|(?<=\w)'(?=\w))*\Z")
+_QUOTE_REACH = 200  # characters
 _LIST = re.compile(r"\s{0,4}1[.)]\s")
 _WORDS = re.compile(r"[\w'’(),./+\- ]{1,60}")
 _FIRST_STEP = re.compile(r"[\s*_]*+(.+?)(?:[.!。](?!\S)|。|$)", re.MULTILINE)
@@ -216,7 +218,7 @@ def find_statements(text: str, boxed: Sequence[Statement]) -> list[Statement]:
             floor = max(floor, box_end)
         ceiling = stops[bisect_left(stops, marker.end)]
         found = _read(text, marker, floor=floor, ceiling=ceiling)
-        answer = tidy(first_form(found.answer)) if found else None
+        answer = tidy(first_form(_unquoted(found.answer, text, marker))) if found else None
         if (
             found
             and answer is not None
@@ -227,6 +229,13 @@ def find_statements(text: str, boxed: Sequence[Statement]) -> list[Statement]:
             statements.append(Statement(marker.start, marker.end, answer, found.certain, firm))
         floor = marker.end
     return statements
+
+
+def _unquoted(answer: str, text: str, marker: Marker) -> str:
+    """Without the end of a quotation that holds the whole statement: 'So the answer is 350'. In `f'`, it stays."""
+    if answer.endswith("'") and _OPEN_QUOTE.search(text, max(0, marker.start - _QUOTE_REACH), marker.start):
+        return answer[:-1]
+    return answer
 
 
 def _is_instruction(text: str, marker: Marker, answer: str) -> bool:

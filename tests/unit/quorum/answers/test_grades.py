@@ -8,7 +8,7 @@ import pytest
 import quorum
 from quorum import rewards
 from quorum.answers import read_samples
-from quorum.answers.comparing.asked_forms import FORMS, asked_forms
+from quorum.answers.comparing.asked_forms import FORMS, mentioned_forms
 from quorum.reranking.grading.grade import grade_rows
 from quorum.samples import Row
 
@@ -27,7 +27,7 @@ def test_grade(case):
 @pytest.mark.parametrize("name", FORMS)
 def test_a_form_counts_only_where_it_is_asked(name):
     problem, accepted, refused = FORMS[name].example
-    assert FORMS[name] in asked_forms(problem)
+    assert FORMS[name] in mentioned_forms(problem)
     assert quorum.grade(rf"\boxed{{({accepted})}}", expected=accepted, problem=problem)
     assert not quorum.grade(rf"\boxed{{{refused}}}", expected=accepted, problem=problem)
     assert quorum.grade(rf"\boxed{{{refused}}}", expected=accepted, problem="Find the area.")
