@@ -7,6 +7,7 @@ from functools import cached_property, partial
 from typing import TypeVar
 
 from quorum.answers import Grouping, as_asked, group
+from quorum.answers.comparing.asked import as_graded
 from quorum.answers.comparing.copies import COPY
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, NeedsOption
@@ -42,7 +43,7 @@ def group_answers(problem: tuple[str, tuple[str | None, ...], str | None], *, po
     to_vote: dict[str | None, str] = {answer: as_asked(answer, text) for answer in distinct}
     if expected is None:
         return group(list(map(to_vote.get, answers)), policy=policy)
-    to_grade: dict[str | None, str] = {answer: as_asked(answer, text, expected=expected) for answer in distinct}
+    to_grade: dict[str | None, str] = {answer: as_graded(answer, text, expected) for answer in distinct}
     graded = group(
         list(map(to_grade.get, answers)), expected=as_asked(expected, text, expected=expected), policy=policy
     )
@@ -95,6 +96,7 @@ class GradedProblem:
         num_unfinished: candidates whose only answer is marked in reasoning that never ends.
         other_convention: the problem as it is graded with the other value of `Policy.unfinished_reasoning`; None if
             that changes nothing.
+        is_marked: whether each candidate has an answer in a box, a tag or a statement, or in a column of its own.
     """
 
     problem: Problem
@@ -110,6 +112,7 @@ class GradedProblem:
     excerpts: Mapping[int, Excerpt] | None = field(default=None, compare=False)
     num_unfinished: int = 0
     other_convention: "GradedProblem | None" = field(default=None, compare=False)
+    is_marked: tuple[bool, ...] = field(default=(), compare=False)
 
     @property
     def is_read(self) -> bool:
@@ -143,6 +146,7 @@ class GradedProblem:
             labels=kept(self.labels),
             grades=kept(self.grades),
             num_chars=kept(self.num_chars),
+            is_marked=kept(self.is_marked),
         )
 
     @property
@@ -395,6 +399,10 @@ def _grade(
         also_correct=frozenset(accepted.intersection(label for label in labels if label is not None)),
         grades=grades[:num_votes],
         num_chars=tuple(problem.num_chars[sample] for sample in order[:num_votes]),
+        is_marked=tuple(
+            problem.readings[sample].is_marked and problem.candidates[sample].answer is not None
+            for sample in order[:num_votes]
+        ),
         excerpts=problem.excerpts if has_excerpts else None,
     )
     num_disagreements = sum(is_correct[sample] != grade for sample, grade in problem.given_grades.items())
