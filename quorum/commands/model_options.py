@@ -13,6 +13,7 @@ from quorum.types import Solutions
 
 MODEL_HELP = "model folder, Hugging Face name, URL#MODEL of a server, or embedded"
 LOCAL_HELP = "local downloads a small open model once, and runs it on this machine"
+GGUF_HELP = "FILE.gguf and OWNER/NAME-GGUF:QUANT run in llama.cpp"
 ASKING_HELP = "verdicts:MODEL, compare:MODEL, programs:MODEL and claims:MODEL (not measured) ask any generator"
 
 
@@ -38,7 +39,7 @@ def add_generator_argument(parser: argparse.ArgumentParser, *, default: str | No
         default=default,
         required=required,
         metavar="MODEL",
-        help=f"{MODEL_HELP}; {LOCAL_HELP}. Repeat it to let several models take turns{shown}",
+        help=f"{MODEL_HELP}; {LOCAL_HELP}; {GGUF_HELP}. Repeat it to let several models take turns{shown}",
     )
 
 

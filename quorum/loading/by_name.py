@@ -3,11 +3,12 @@
 A name is `embedded`, `local`, a model folder, a model on the Hugging Face hub, `vllm:MODEL` with any `,option=value`
 after it, or `URL#MODEL` for a server, with or without `openai:` before it. An evaluator can also be `verdicts:`,
 `programs:` or `compare:` followed by any of these, `last:`, `min:`, `mean:` or `prod:` followed by a process reward
-model, or the file of a reranker. A generator can also be several of them, joined by ` + `. Each function imports only
-what its kind of model needs, so a server is used without PyTorch.
+model, or the file of a reranker. A generator can also be a GGUF file, `OWNER/NAME-GGUF:QUANT` on the hub, or several
+models joined by ` + `. Each function imports only what its kind of model needs, so a server is used without PyTorch.
 """
 
 import difflib
+import os
 import re
 from importlib.resources import files
 from pathlib import Path
@@ -18,6 +19,8 @@ from quorum.installation import REAL_MODEL_NOTE, local_model_command
 from quorum.loading.local import LOCAL, is_local
 from quorum.models import Evaluator, Sampler
 from quorum.models.capabilities import runs_model
+from quorum.models.llama_cpp.gguf_file import read_gguf
+from quorum.models.llama_cpp.names import gguf_path, is_gguf
 from quorum.models.mixed_sampler import MixedSampler
 from quorum.models.model_folder import (
     MODEL_FILES,
@@ -45,7 +48,9 @@ if TYPE_CHECKING:
 EMBEDDED = "embedded"
 REMOTE = ("openai:", "http://", "https://")
 MAX_COPIED = 1_000_000_000  # parameters
-_HOST_AND_PORT = re.compile(r"[\w.-]+:\d+\b")
+_HOST_AND_PORT = re.compile(r"[\w.-]+:\d+(?=$|[/#,])")
+_OLLAMA_NAME = re.compile(r"(?:[\w.-]+/)*[\w.-]+:[\w.-]+")  # such as qwen3:8b and qwen2.5:1.5b
+OLLAMA_PORT = 11434
 EMBEDDED_MODELS = Path(str(files("quorum.embedded")))  # a folder for each kind of model
 
 
@@ -173,9 +178,9 @@ def _local(generator: Sampler | None, *, calibrated: bool, step_score: StepScore
     if step_score is not None:
         raise no_steps(step_score, LOCAL)
     samplers = generator.samplers if isinstance(generator, MixedSampler) else (generator,)
-    shared = next((sampler for sampler in samplers if isinstance(sampler, LlamaEngine)), None)
+    shared = next((one for one in samplers if isinstance(one, LlamaEngine) and one.own_evaluator == LOCAL), None)
     engine = shared or LlamaEngine()
-    engine.keeps_cache = True
+    engine.keep_caches()
     return LocalEvaluator(engine, DEFAULT_WEIGHTS if calibrated else RAW, waits_for_samples=shared is not None)
 
 
@@ -291,12 +296,21 @@ def asked_model(name: str) -> str:
 
 
 def uses_http(name: str) -> bool:
-    """Whether a model runs on a server. `local` starts its own."""
+    """Whether a model runs on a server. `local` and GGUF files start their own."""
     return all(map(_is_served, members(asked_model(name))))
 
 
 def _is_served(name: str) -> bool:
-    return name.startswith(REMOTE) or is_local(name)
+    return name.startswith(REMOTE) or is_local(name) or is_gguf(name)
+
+
+def download(name: str) -> None:
+    """Download the models in a name that run on llama.cpp, and check that they can run here. Loads none of them."""
+    for one in members(asked_model(name)):
+        if is_local(one) or is_gguf(one):
+            from quorum.models.llama_engine import prepare
+
+            prepare(None if is_local(one) else one)
 
 
 def check_option(option: str, value: str | None, *names: str | None) -> None:
@@ -395,6 +409,8 @@ def model_folder(name: str, kind: Kind) -> Path | None:
         for one in names:
             model_folder(one, kind)  # raises the error
         return None
+    if is_gguf(name):
+        _check_gguf(name, kind)
     if _is_served(name):
         return None
     if name == EMBEDDED and not has_embedded(kind):
@@ -406,7 +422,29 @@ def model_folder(name: str, kind: Kind) -> Path | None:
         raise InputError(f"there is no model {name!r}. Did you mean {EMBEDDED}?")
     elif _HOST_AND_PORT.match(name):
         raise InputError(f"there is no model {name!r}. For a server, write http://{name}")
+    elif _OLLAMA_NAME.fullmatch(name) and not name.startswith(VLLM):
+        option = f"--{kind} {_ollama_url()}#{name}"
+        raise InputError(f"{name!r} looks like a model of Ollama. Run `ollama pull {name}`, and use {option}")
     return folder
+
+
+def _check_gguf(name: str, kind: Kind) -> None:
+    if kind == "evaluator":
+        raise InputError(
+            f"{name}: a GGUF model gives no scores. Let it write its verdicts, with --evaluator verdicts:{name}, or "
+            f"use --evaluator {LOCAL}."
+        )
+    if (path := gguf_path(name)) is not None:
+        read_gguf(path)
+
+
+def _ollama_url() -> str:
+    """Where Ollama's own client would look."""
+    host = os.environ.get("OLLAMA_HOST", "").strip().rstrip("/").replace("0.0.0.0", "127.0.0.1") or "127.0.0.1"
+    if "://" in host:
+        return host
+    address, _, port = host.rpartition(":")
+    return f"http://{address or '127.0.0.1'}:{port}" if port.isdecimal() else f"http://{host}:{OLLAMA_PORT}"
 
 
 def has_embedded(kind: Kind) -> bool:
@@ -421,6 +459,8 @@ def model_digest(name: str, kind: Kind) -> str | None:
     if len(names := members(name)) > 1:
         return AND.join(str(model_digest(one, kind)) for one in names)
     folder = model_folder(name, kind)
+    if (path := gguf_path(asked_model(name))) is not None:
+        return ",".join(map(content_digest, read_gguf(path).parts))
     return None if folder is None else content_digest(folder, patterns=MODEL_FILES)
 
 
@@ -437,6 +477,11 @@ def engine_name(name: str, kind: Kind) -> str:
         return AND.join(engine_name(one, kind) for one in names)
     if name == EMBEDDED:
         return name
+    if is_gguf(name):
+        from quorum.models.llama_cpp.hub import gguf_model
+
+        _check_gguf(name, kind)
+        return gguf_model(name).name
     if _is_served(name):
         return (load_evaluator(name) if kind == "evaluator" else _remote(name)).name
     path = _path(name, kind)
@@ -455,11 +500,11 @@ def _path(name: str, kind: Kind) -> str:
 
 
 def _remote(name: str, *, chat: bool | None = None) -> "OpenAIEngine":
-    """The engine for `URL#MODEL`, or for several servers of one model, `URL,URL#MODEL`, or for `local`."""
-    if is_local(name):
+    """The engine for `URL#MODEL`, or for several servers of one model, `URL,URL#MODEL`, or for llama.cpp."""
+    if is_local(name) or is_gguf(name):
         from quorum.models.llama_engine import LlamaEngine
 
-        return LlamaEngine(chat=chat)
+        return LlamaEngine(None if is_local(name) else name, chat=chat)
     from quorum.models.openai_engine import OpenAIEngine
 
     urls, model, api_key = _place(name)

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.loading.by_name import model_folder, uses_http
+from quorum.models.llama_cpp.names import is_gguf
 from quorum.models.model_folder import check_hub_model
 from quorum.models.vllm_names import split_vllm
 from quorum.terminal import say
@@ -14,7 +15,11 @@ TOKENIZER = "tokenizer_config.json"
 
 
 def chat_template(name: str) -> str:
-    """The chat template of a model folder or a model on the hub; empty if it has none."""
+    """The chat template of a model folder, a GGUF file or a model on the hub; empty if it has none."""
+    if is_gguf(name):
+        from quorum.models.llama_cpp.hub import gguf_model
+
+        return gguf_model(name).chat_template
     path = _model_file(name, "chat_template.jinja")
     return path.read_text(encoding="utf-8") if path else str(_settings(name, TOKENIZER).get("chat_template") or "")
 

@@ -1,28 +1,27 @@
-"""`--generator local`: a small open model on llama.cpp, behind the client for servers. Needs the `local` extra."""
+"""`--generator local` and GGUF files: a model on llama.cpp, behind the client for servers. Needs the `local` extra."""
 
 import asyncio
 import json
-import shutil
 import sys
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache, cached_property
+from functools import cache
 from pathlib import Path
 from typing import Any
 
-import xllamacpp
-
-from quorum.errors import InputError, QuorumError
-from quorum.installation import pip_command
-from quorum.models.llama_cpp.client import CHARACTERS_PER_TOKEN, LlamaClient, lora_field, turns_of
-from quorum.models.llama_cpp.model_file import ADAPTER, NAME, PROGRAM_ADAPTER, model_file
-from quorum.models.llama_cpp.processor import check_processor, speed_advice
+from quorum.answers.extract import opens_thinking
+from quorum.errors import InputError
+from quorum.models.llama_cpp import model_file
+from quorum.models.llama_cpp.client import CHARACTERS_PER_TOKEN, LlamaClient, turns_of
+from quorum.models.llama_cpp.devices import Placement, device_note, find_gpu, place
+from quorum.models.llama_cpp.gguf_file import GgufFile, read_gguf
+from quorum.models.llama_cpp.hub import gguf_model
 from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
 from quorum.models.llama_cpp.slot_pool import transcript
-from quorum.models.memory import GIB, available_bytes
 from quorum.models.openai_engine import OpenAIEngine
-from quorum.models.protocols import Completion, ErrorReply, ReplyScore, Request, Sampler, SamplingParams
+from quorum.models.prompts import TEMPLATE_OPTIONS
+from quorum.models.protocols import MAX_CHAT_TOKENS, Completion, ErrorReply, ReplyScore, Request, SamplingParams
 from quorum.models.remote.dialects import Dialect
 from quorum.models.remote.draw import ServerDraw, Shared
 from quorum.models.remote.event_loop import run
@@ -32,63 +31,108 @@ from quorum.models.remote.sample_tasks import Draw
 from quorum.terminal import said_if_slow, say
 
 CONTEXTS = (32_768, 16_384, 8_192)  # tokens of all running samples; the first that fits into memory
-BYTES_PER_TOKEN = 36 * 2 * 512 * 2  # the keys and values of SmolLM3-3B's layers, in fp16
-BUFFER_BYTES = GIB // 2
+MAX_REASONING_TOKENS = 8192  # a sample without a limit would take the whole cache, and run alone
 TEMPLATE_TOKENS = 300  # the chat template adds at most so many
 FORWARDED_TOKENS = 4096  # the length limit of a request that passes through without one
 OWN_FIELDS = frozenset(("id_slot", "lora"))
 OWN_FIELDS_REFUSED = "the local model sets `id_slot` and `lora` itself. Remove them."
-CUDA_INDEX = "https://xorbitsai.github.io/xllamacpp/whl/cu128"
-REQUIREMENT = "xllamacpp>=2026.10.11549,<2026.11"  # as in pyproject.toml
-VERDICTS, PROGRAMS = range(2)  # the positions of the adapters
+VERDICTS = 0  # the position of the adapter
 _starting = threading.Lock()
 
 
 class LlamaEngine(OpenAIEngine):
-    """Samples from the local model. All engines of a process share one copy of it.
+    """Samples from a model on llama.cpp. All engines of a process share one copy of each model.
+
+    Args:
+        gguf: a GGUF file, or `OWNER/NAME-GGUF:QUANT`; None for `local`.
+        chat: whether prompts go through the chat template; None if there is one.
 
     Attributes:
-        keeps_cache: keep the cache of each finished sample for `reply_logprobs`. Samples then cannot share a request,
-            because llama.cpp clears the slots of a request's further choices.
+        keeps_cache: give each sample a slot of its own choice, and with `local`, keep its cache for `reply_logprobs`.
+            Samples then cannot share a request, because llama.cpp clears the slots of a request's further choices.
 
     Raises:
+        InputError: there is no such model, or its file is damaged.
         QuorumError: the network, the disk space or the memory for it is missing.
     """
 
-    reasons = False  # unless a request asks for it
-    calls_tools = False  # llama.cpp cannot parse the calls of this chat template
-    _adapter: int | None = None
-
-    def __init__(self, *, chat: bool | None = None) -> None:
-        server = running_server()
-        super().__init__(server.url, api_key=server.api_key, chat=chat is not False, concurrency=NUM_SLOTS)
-        self._client, self._is_chat = LlamaClient(server, adapter=VERDICTS), chat is not False
+    def __init__(self, gguf: str | None = None, *, chat: bool | None = None) -> None:
+        server = self._server = _server_of(gguf)
+        if chat and not server.model.chat_template:
+            raise InputError("the model has no chat template. Use --no-chat, or the instruction-tuned model.")
+        self._is_local, self._is_chat = gguf is None, chat is not False and bool(server.model.chat_template)
+        _started(server)
+        super().__init__(server.url, api_key=server.api_key, chat=self._is_chat, concurrency=NUM_SLOTS)
+        self._client = LlamaClient(server, adapter=VERDICTS if self._is_local else None)
         self.keeps_cache = False
 
     @property
     def name(self) -> str:
-        return NAME
+        return model_file.NAME if self._is_local else self._server.model.name
 
-    @cached_property
-    def program_writer(self) -> Sampler | None:
-        """See `capabilities.program_writer`."""
-        return _ProgramWriter() if len(_server().adapters) > PROGRAMS else None
+    @property
+    def is_slow(self) -> bool:
+        return not self._server.is_on_gpu
+
+    @property
+    def max_concurrent(self) -> int:
+        return NUM_SLOTS
+
+    @property
+    def own_evaluator(self) -> str | None:
+        return "local" if self._is_local else None
+
+    @property
+    def chat(self) -> bool:
+        return self._is_chat
+
+    @property
+    def calls_tools(self) -> bool:
+        """llama.cpp cannot parse the calls of the local model, although its template takes tools."""
+        return not self._is_local and "tools" in self._server.model.chat_template
+
+    @property
+    def reasons(self) -> bool:
+        return self.does_reason(SamplingParams())
+
+    def does_reason(self, params: SamplingParams, *, system: str | None = None) -> bool:
+        """As the chat template says, unless it has a switch and the user has turned that."""
+        template = self._server.model.chat_template
+        has_switch = "enable_thinking" in template
+        if not self._is_chat or not (has_switch or opens_thinking(template)):
+            return False
+        if has_switch and system and ("/think" in system or "/no_think" in system):
+            return "/no_think" not in system
+        options = params.extra_body.get(TEMPLATE_OPTIONS)
+        if has_switch and isinstance(options, Mapping) and "enable_thinking" in options:
+            return bool(options["enable_thinking"])
+        return self._server.reasons
+
+    def token_limit(self, params: SamplingParams, *, system: str | None = None) -> int:
+        if params.max_tokens is not None:
+            return params.max_tokens
+        return MAX_REASONING_TOKENS if self.does_reason(params, system=system) else MAX_CHAT_TOKENS
+
+    def keep_caches(self) -> None:
+        self.keeps_cache = True
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
-        running_server()
+        _started(self._server)
         if self.keeps_cache and self._is_chat and len(requests) == 1:
-            run(self._client.prefill(requests[0], params, adapter=self._adapter))
+            run(self._client.prefill(requests[0], params))
         return super().sample(requests, params)
 
     def is_up(self) -> bool:
-        running_server()
+        _started(self._server)
         return super().is_up()
 
     def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
         if OWN_FIELDS & params.extra_body.keys():
             raise InputError(OWN_FIELDS_REFUSED)
+        system = next((text for role, text in request.messages if role == "system"), None)
+        params = replace(params, max_tokens=self.token_limit(params, system=system))
         keeper = self._client if self.keeps_cache else None
-        return _BudgetedDraw(self._shared, request, sample, params, keeper=keeper, adapter=self._adapter)
+        return _BudgetedDraw(self._shared, request, sample, params, llama=self._server, keeper=keeper)
 
     async def _forward_to(
         self, server: ModelServer, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]
@@ -96,32 +140,19 @@ class LlamaEngine(OpenAIEngine):
         """Like a sample, it takes a connection, then room, then a slot. Any other order could deadlock."""
         if OWN_FIELDS & body.keys():
             raise ErrorReply(400, OWN_FIELDS_REFUSED)
-        await _restarted()
+        await _restarted(self._server)
         limit = body.get("max_completion_tokens") or body.get("max_tokens") or FORWARDED_TOKENS
         text = transcript(message.get("content") for message in body["messages"])
         takes_more_slots = (body.get("n") or 1) > 1  # which llama.cpp chooses, so it runs alone
-        room = sys.maxsize if takes_more_slots else _room(json.dumps(body), limit)
-        async with _server().budget.reserved(room), _server().slots.taken(text) as slot:
+        room = sys.maxsize if takes_more_slots else _room(self._server, json.dumps(body), limit)
+        async with self._server.budget.reserved(room), self._server.slots.taken(text) as slot:
             own = {"id_slot": slot.number} if self.keeps_cache else {}
             await server.forward({**body, **own, "max_tokens": limit, "max_completion_tokens": limit}, on_event)
 
     def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
         """See `ReplyScorer`."""
-        running_server()
+        _started(self._server)
         return run(self._client.reply_logprobs(message, replies, labels))
-
-
-class _ProgramWriter(LlamaEngine):
-    """The local model with the adapter that writes short programs. It was trained without the chat template."""
-
-    _adapter = PROGRAMS
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.keeps_cache = True
-
-    def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
-        return super().sample([replace(request, is_raw=True) for request in requests], params)
 
 
 class _BudgetedDraw(ServerDraw):
@@ -134,84 +165,99 @@ class _BudgetedDraw(ServerDraw):
         sample: int,
         params: SamplingParams,
         *,
+        llama: LlamaServer,
         keeper: LlamaClient | None,
-        adapter: int | None,
     ) -> None:
         super().__init__(shared, request, sample, params)
-        self._keeper, self._adapter = keeper, adapter
+        self._llama, self._keeper = llama, keeper
 
     async def _send(self, server: ModelServer) -> tuple[Reply, Dialect]:
-        await _restarted()
-        request, params, turns = self._request, self._params, turns_of(self._request)
+        llama, request, params, turns = self._llama, self._request, self._params, turns_of(self._request)
+        await _restarted(llama)
         prompt = request.prompt if request.is_raw else json.dumps(request.api_messages or request.chat_messages)
-        room = _room(prompt, await server.token_limit(params) or sys.maxsize)
-        async with _server().budget.reserved(room, self._adapter):
+        async with llama.budget.reserved(_room(llama, prompt, params.max_tokens or sys.maxsize)):
             if self._keeper is None:
                 return await super()._send(server)
-            async with _server().slots_for(self._adapter).taken(transcript(turns)) as slot:
-                own = {"n": 1, "id_slot": slot.number, **lora_field(self._adapter)}
-                self._params = replace(params, extra_body={**params.extra_body, **own})
+            async with llama.slots.taken(transcript(turns)) as slot:
+                self._params = replace(params, extra_body={**params.extra_body, "n": 1, "id_slot": slot.number})
                 reply, dialect = await super()._send(server)
                 slot.text = transcript([*turns, reply.text])
-                if len(turns) == 1 and not request.is_raw:  # a verdict reads no other turns
+                if llama.adapters and len(turns) == 1 and not request.is_raw:  # a verdict reads no other turns
                     await self._keeper.keep(slot)
                 return reply, dialect
 
 
-async def _restarted() -> None:
+async def _restarted(server: LlamaServer) -> None:
     """Wait for the server, if it has crashed since the request was made."""
-    if not _server().is_running or _starting.locked():
-        await asyncio.to_thread(running_server)
+    if not server.is_running or _starting.locked():
+        await asyncio.to_thread(_started, server)
 
 
-def _room(prompt: str, max_tokens: int) -> int:
-    return TEMPLATE_TOKENS + len(prompt) // CHARACTERS_PER_TOKEN + max_tokens
+def _room(server: LlamaServer, prompt: str, max_tokens: int) -> int:
+    """llama.cpp ends a text at the length that the model was trained on."""
+    return min(TEMPLATE_TOKENS + len(prompt) // CHARACTERS_PER_TOKEN + max_tokens, server.model.context)
 
 
-def prepare() -> Path:
-    """Download the model unless it is there, and return its file; see `LlamaEngine`."""
-    check_processor()
-    return model_file(check_memory=_context_for)
+def prepare(gguf: str | None = None) -> Path:
+    """Download a model unless it is there, check that it can run, and return its file; see `LlamaEngine`."""
+    model = _model(gguf)
+    _placement(model)
+    return model.path
 
 
 def has_gpu() -> bool:
-    """Whether llama.cpp finds a GPU: Metal on a Mac, or one that the installed build of xllamacpp supports."""
-    check_processor()
-    return any("GPU" in device["type"].name for device in xllamacpp.get_device_info())
+    return find_gpu() is not None
 
 
-def device_note() -> str:
-    """Where the model runs, and how to use an NVIDIA GPU that llama.cpp does not find."""
-    if has_gpu():
-        return f"{NAME} runs on the GPU."
-    fix = f" To use your NVIDIA GPU, run: {pip_command()} --force-reinstall --index-url {CUDA_INDEX} '{REQUIREMENT}'"
-    return f"{NAME} runs on the CPU.{fix if shutil.which('nvidia-smi') else speed_advice()}"
+def running_server(gguf: str | None = None) -> LlamaServer:
+    """This process's server of a model; see `LlamaEngine`."""
+    return _started(_server_of(gguf))
 
 
-def running_server() -> LlamaServer:
-    """The server of this process, which is started again if it has crashed."""
+def _started(server: LlamaServer) -> LlamaServer:
+    """Start a server, also after a crash."""
     with _starting:
-        server = _server()
         if not server.is_running:
-            with said_if_slow(lambda: f"loading {NAME}"):
+            with said_if_slow(lambda: f"loading {server.model.name}"):
                 server.start()
-        return server
+    return server
+
+
+def _server_of(gguf: str | None) -> LlamaServer:
+    with _starting:
+        return _local_server() if gguf is None else _file_server(gguf_model(gguf).path.absolute())
 
 
 @cache
-def _server() -> LlamaServer:
-    path = prepare()
-    say(device_note())
-    adapters = [ADAPTER, PROGRAM_ADAPTER] if Path(PROGRAM_ADAPTER).exists() else [ADAPTER]
-    return LlamaServer(path, context=_context_for(path.stat().st_size), adapters=adapters)
+def _local_server() -> LlamaServer:
+    return _new_server(_model(None), name=model_file.NAME, adapters=[model_file.ADAPTER], reasons=False)
 
 
-def _context_for(model_bytes: int) -> int:
-    available = available_bytes()
-    for context in CONTEXTS:
-        if (needed := model_bytes + context * BYTES_PER_TOKEN + BUFFER_BYTES) <= available:
-            return context
-    raise QuorumError(
-        f"{NAME} needs {needed / GIB:.1f} GiB of memory, and {available / GIB:.1f} GiB are free. Close other programs, "
-        "or name a model on a server: --generator URL#MODEL."
-    )
+@cache
+def _file_server(path: Path) -> LlamaServer:
+    model = read_gguf(path)
+    return _new_server(model, name=model.name, adapters=[], reasons=True)
+
+
+def _new_server(model: GgufFile, *, name: str, adapters: Sequence[Path], reasons: bool) -> LlamaServer:
+    placement = _placement(model)
+    server = LlamaServer(model.path, context=placement.context, adapters=adapters, reasons=reasons)
+    server.is_on_gpu = placement.device == "GPU"
+    say(device_note(name, placement))
+    return server
+
+
+def _model(gguf: str | None) -> GgufFile:
+    if gguf is not None:
+        return gguf_model(gguf)
+
+    def check_memory(num_bytes: int) -> None:
+        place(model_file.NAME, num_bytes, bytes_per_token=model_file.BYTES_PER_TOKEN, contexts=CONTEXTS)
+
+    find_gpu()  # fails if llama.cpp cannot run here
+    return read_gguf(model_file.model_file(check_memory))
+
+
+def _placement(model: GgufFile) -> Placement:
+    contexts = [min(context, NUM_SLOTS * model.context) for context in CONTEXTS]
+    return place(model.name, model.num_bytes, bytes_per_token=model.bytes_per_token, contexts=contexts)

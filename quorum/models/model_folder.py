@@ -11,6 +11,7 @@ from typing import Any, Literal
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from quorum.errors import InputError
+from quorum.models.llama_cpp.names import gguf_path
 from quorum.samples.fields.parse import first_fault
 from quorum.samples.write import atomic_file
 
@@ -136,10 +137,17 @@ def check_model_folder(folder: Path) -> None:
     Raises InputError.
     """
     if not folder.is_dir():
+        if gguf_path(str(folder)) is not None and folder.exists():
+            raise InputError(
+                f"{folder}: a GGUF file only writes solutions, as --generator. Here, name the model's folder or its "
+                "name on Hugging Face."
+            )
         problem = "this is a file" if folder.exists() else "no such folder"
         raise InputError(f"{folder}: {problem}. Name a model folder.")
     if _reads_model(folder):
         return
+    if not any(folder.glob("*.safetensors")) and (files := sorted(folder.glob("*.gguf"))):
+        raise InputError(f"{folder}: this folder holds GGUF files. Name one of them: --generator {files[0]}")
     if not (folder / "config.json").is_file():
         raise InputError(
             f"{folder}: this is not a Hugging Face model folder, because it has no config.json. Name the folder of a "

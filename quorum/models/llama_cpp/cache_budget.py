@@ -10,7 +10,6 @@ class CacheBudget:
 
     def __init__(self, size: int) -> None:
         self._size = self._num_free = size
-        self._adapter: int | None = None  # of the running requests
         self._first_in_line, self._released = asyncio.Lock(), asyncio.Event()
 
     def alone(self) -> AbstractAsyncContextManager[None]:
@@ -18,19 +17,14 @@ class CacheBudget:
         return self.reserved(self._size)
 
     @asynccontextmanager
-    async def reserved(self, num_tokens: int, adapter: int | None = None) -> AsyncIterator[None]:
-        """Wait for room. A request that may exceed the whole cache runs alone.
-
-        Requests with different adapters take turns. llama.cpp cannot batch them, and would keep one of them waiting for
-        as long as those of the other kind keep coming.
-        """
+    async def reserved(self, num_tokens: int) -> AsyncIterator[None]:
+        """Wait for room. A request that may exceed the whole cache runs alone."""
         num_tokens = min(num_tokens, self._size)
         async with self._first_in_line:
-            while self._num_free < (num_tokens if adapter == self._adapter else self._size):
+            while self._num_free < num_tokens:
                 self._released.clear()
                 await self._released.wait()
             self._num_free -= num_tokens
-            self._adapter = adapter
         try:
             yield
         finally:

@@ -21,11 +21,6 @@ MIN_PROB = 1e-30
 COPY_S = 5.0  # a copy takes milliseconds, unless another request has taken the slot
 
 
-def lora_field(adapter: int | None) -> dict[str, Any]:
-    """The field of a request that turns on one of the server's adapters, by its position."""
-    return {} if adapter is None else {"lora": [{"id": adapter, "scale": 1.0}]}
-
-
 def turns_of(request: Request) -> list[object]:
     messages = request.api_messages or request.chat_messages
     return [request.prompt] if request.is_raw else [message.get("content") for message in messages]
@@ -40,7 +35,7 @@ class LlamaClient:
 
     def __init__(self, server: LlamaServer, adapter: int | None = None) -> None:
         self._server = server
-        self._lora = lora_field(adapter)
+        self._lora = {} if adapter is None else {"lora": [{"id": adapter, "scale": 1.0}]}
         self._connection = Connection(server.url.removesuffix("/v1"), api_key=server.api_key, timeout_s=TIMEOUT_S)
 
     async def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
@@ -96,9 +91,9 @@ class LlamaClient:
         probs = {top["token"]: top["prob"] for top in result["completion_probabilities"][0]["top_probs"]}
         return tuple(math.log(probs.get(label) or MIN_PROB) for label in labels), result["timings"]["prompt_n"]
 
-    async def prefill(self, request: Request, params: SamplingParams, *, adapter: int | None) -> None:
+    async def prefill(self, request: Request, params: SamplingParams) -> None:
         """Read a prompt once, and copy it to idle slots. If that fails, each sample reads it by itself."""
-        pool, path = self._server.slots_for(adapter), self._server.folder / secrets.token_hex(8)
+        pool, path = self._server.slots, self._server.folder / secrets.token_hex(8)
         num_slots = min(len(request.seeds), request.slots.size if request.slots else NUM_SLOTS)
         if num_slots < 2 or not pool.has_free:
             return
@@ -108,9 +103,9 @@ class LlamaClient:
             held.enter_context(contextlib.suppress(QuorumError, TimeoutError))
             held.callback(path.unlink, missing_ok=True)
             prompt = request.prompt if request.is_raw else await self._prompt(chat)
-            await held.enter_async_context(self._server.budget.reserved(len(prompt) // CHARACTERS_PER_TOKEN, adapter))
+            await held.enter_async_context(self._server.budget.reserved(len(prompt) // CHARACTERS_PER_TOKEN))
             first = await held.enter_async_context(pool.taken(text))
-            await self._next_token(prompt, id_slot=first.number, **lora_field(adapter))
+            await self._next_token(prompt, id_slot=first.number)
             async with asyncio.timeout(COPY_S):
                 await self.save(first.number, path.name)
                 for _ in range(num_slots - 1):

@@ -124,7 +124,9 @@ def _fields(path: Path) -> Mapping[str, Any]:
         fix = "Put all parts of the model into one folder." if PART.search(path.name) else "Correct the path."
         raise InputError(f"{path}: no such file. {fix}") from None
     except OSError as error:
-        raise InputError(f"{path}: cannot read the file: {error.strerror}. Name a GGUF file that you can read.") from None
+        raise InputError(
+            f"{path}: cannot read the file: {error.strerror}. Name a GGUF file that you can read."
+        ) from None
 
 
 @cache

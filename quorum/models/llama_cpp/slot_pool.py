@@ -36,8 +36,8 @@ class Slot:
 class SlotPool:
     """The free slots of a server. Requests wait for one in the event loop."""
 
-    def __init__(self, size: int, first: int = 0) -> None:
-        self._free, self._any_free = [Slot(first + number) for number in range(size)], asyncio.Semaphore(size)
+    def __init__(self, size: int) -> None:
+        self._free, self._any_free = [Slot(number) for number in range(size)], asyncio.Semaphore(size)
 
     @asynccontextmanager
     async def taken(self, text: str) -> AsyncIterator[Slot]:
