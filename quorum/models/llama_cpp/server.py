@@ -115,7 +115,7 @@ def _serve(settings: dict[str, Any]) -> None:
     params.chat_template = settings["chat_template"]
     if not settings["reasons"]:
         params.default_template_kwargs = {"enable_thinking": "false"}
-    params.sampling.user_sampling_config = 2**64 - 1  # or the file could turn on penalties for repeating a number
+    params.sampling.user_sampling_config = 2**31 - 1  # or the file could turn on penalties for repeating a number
     params.cache_ram_mib, params.cache_idle_slots = 0, False  # by default, it keeps 8 GiB of old prompts
     params.load_mode = (
         xllamacpp.llama_load_mode.LLAMA_LOAD_MODE_NONE
