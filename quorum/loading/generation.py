@@ -11,6 +11,7 @@ from quorum.loading.by_name import EMBEDDED, model_card, model_folder, uses_http
 from quorum.loading.chat_templates import chat_template, warn_if_turns_never_end
 from quorum.loading.local import LOCAL_SAMPLING, is_local, local_max_tokens
 from quorum.models import Sampler, SamplingParams
+from quorum.models.llama_cpp.names import is_gguf
 from quorum.models.model_folder import ModelCard, check_hub_model
 from quorum.models.names import members
 from quorum.models.options import GeneratorOptions, PromptOptions
@@ -29,7 +30,7 @@ class Generation:
     """A generator's prompt and sampling parameters.
 
     Attributes:
-        note: the values that come from the model's generation_config.json, as a sentence; None if none do.
+        note: the values that come from the model's generation_config.json or GGUF file, as a sentence; None if none do.
     """
 
     params: SamplingParams
@@ -67,14 +68,17 @@ def generation(model: str | Sampler, options: GeneratorOptions) -> Generation:
         if (value := getattr(options, field)) is not None
     }
     if is_local(name):
-        given = {**LOCAL_SAMPLING, "max_tokens": local_max_tokens(options), **given}
+        given = {"max_tokens": local_max_tokens(options), **given}
+    if is_local(name) or is_gguf(name):
+        given = {field: value for field, value in LOCAL_SAMPLING.items() if not own.get(field)} | given
     used = {field: value for field, value in own.items() if field not in given and value != FROM_FILE[field]}
     explicit = tuple(field for field in ("top_k", "min_p", "presence_penalty") if field in given)
     params = SamplingParams(**{**DEFAULTS, **own, **given}, explicit=explicit)
     if name is not None:
         params = with_stop(params, name, prompt, options)
     note = ", ".join(f"{field} {value:g}" for field, value in used.items())
-    return Generation(params, prompt, f"Sampling with {note}, from the model's {DEFAULTS_FILE}." if note else None)
+    source = "GGUF file" if is_gguf(name) else DEFAULTS_FILE
+    return Generation(params, prompt, f"Sampling with {note}, from the model's {source}." if note else None)
 
 
 def _shared_prompt(names: Sequence[str], options: PromptOptions) -> SolutionPrompt:
@@ -111,7 +115,11 @@ def solution_prompt_of(card: ModelCard | None, options: PromptOptions) -> Soluti
 
 
 def _own_defaults(name: str) -> dict[str, float]:
-    """The sampling parameters in an in-process model's generation_config.json; empty if it has none."""
+    """The sampling parameters in an in-process model's generation_config.json, or in a GGUF file; empty without any."""
+    if is_gguf(name):
+        from quorum.models.llama_cpp.hub import gguf_model
+
+        return dict(gguf_model(name).sampling)
     if uses_http(name):
         return {}
     folder = model_folder(name, "generator")
@@ -136,7 +144,7 @@ def _is_plain(name: str, options: PromptOptions) -> bool:
     """Whether a model is known to read plain text. Of several models, whether any is."""
     if len(several := members(name)) > 1:
         return any(_is_plain(one, options) for one in several)
-    if options.chat is not None or uses_http(name):
+    if options.chat is not None or (uses_http(name) and not is_gguf(name)):
         return options.chat is False
     card = model_card(name, "generator")
     return not (chat_template(name) if card is None else card.chat)

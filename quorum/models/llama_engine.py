@@ -56,6 +56,8 @@ class LlamaEngine(OpenAIEngine):
         QuorumError: the network, the disk space or the memory for it is missing.
     """
 
+    is_managed = True
+
     def __init__(self, gguf: str | None = None, *, chat: bool | None = None) -> None:
         server = self._server = _server_of(gguf)
         if chat and not server.model.chat_template:

@@ -20,11 +20,9 @@ from safetensors.numpy import save_file
 from tokenizers import Tokenizer
 
 import quorum
-from lab.studies.gguf_adapters import write_lora
 from lab.studies.local_verifier.adapters import write_adapter
 from quorum.evaluator.local import VERDICT
-from quorum.models import llama_engine
-from quorum.models.llama_cpp import model_file
+from quorum.models.llama_cpp import devices, download, model_file
 from tests.processes import wait_until, wait_until_ended
 
 MODEL = Path(os.environ.get("QUORUM_TEST_MODELS", "nowhere")) / "smollm2-135m"
@@ -87,8 +85,8 @@ def command(name, *arguments, change="pass"):
     return [*program(change), name, "--generator", "local", "--max-tokens", "24", *map(str, arguments)]
 
 
-def install_random_adapters(folder):
-    """Adapters of the small model's shape, for every process that has the folder on its path."""
+def install_random_adapter(folder):
+    """An adapter of the small model's shape, for every process that has the folder on its path."""
     folder.mkdir()
     tokens = Tokenizer.from_file(str(MODEL / "tokenizer.json")).encode(VERDICT.lstrip()).ids
     config = {"base_model_name_or_path": str(MODEL), "lora_alpha": 8, "alora_invocation_tokens": tokens}
@@ -97,11 +95,7 @@ def install_random_adapters(folder):
     factors = {f"{layer}.lora_A.weight": weight, f"{layer}.lora_B.weight": weight.T.copy()}
     save_file(factors, folder / "adapter_model.safetensors")
     path = write_adapter(folder, folder / "verdict.gguf")
-    programs = write_lora(
-        factors, folder / "programs.gguf", config=json.loads((MODEL / "config.json").read_bytes()), alpha=8
-    )
-    change = f"m.ADAPTER, m.PROGRAM_ADAPTER = {str(path)!r}, {str(programs)!r}"
-    (folder / "sitecustomize.py").write_text(f"import {model_file.__name__} as m; {change}")
+    (folder / "sitecustomize.py").write_text(f"import {model_file.__name__} as m; m.ADAPTER = {str(path)!r}")
 
 
 def run(arguments, env):
@@ -113,7 +107,7 @@ def first_run(hub, tmp_path_factory):
     """The cache and the output of a first question, after a download that was killed."""
     cache = tmp_path_factory.mktemp("cache")
     hashes = {name: hashlib.sha256(content).hexdigest() for name, content in hub.files.items()}
-    install_random_adapters(cache.with_suffix(".site"))
+    install_random_adapter(cache.with_suffix(".site"))
     solve = command("solve", QUESTION, "--json", change=f"import {model_file.__name__} as m; m.FILES.update({hashes})")
     with subprocess.Popen(solve, env=environment(cache, hub)) as killed:
         wait_until(lambda: any(part.stat().st_size > 10**8 for part in cache.rglob(f"{WEIGHTS}*.part")))
@@ -182,22 +176,6 @@ def test_no_third_sample_starts_if_two_agree(offline, more):
     assert (usage["num_samples"], usage["num_cancelled"]) == (2, 0)
 
 
-def solved_with_forced_programs(env, change="pass"):
-    grammar = json.dumps({"grammar": 'root ::= " answer = 2 + 3"'})
-    arguments = [QUESTION, "--json", "--method", "cascade", "--n", 2, "--extra-body", grammar]
-    return json.loads(run(command("solve", *arguments, change=change), env).stdout)
-
-
-def test_with_an_adapter_the_cascade_needs_no_examples(offline):
-    solved = solved_with_forced_programs(offline, "import quorum.generator.methods.cascade as c; c.MIN_TOKEN_PROB = 0")
-    assert (solved["stage"], solved["solution"]) == ("programs", "Answer: 2 + 3 = 5")
-    assert solved["usage"]["prompt_tokens"] < 20
-
-
-def test_programs_that_the_model_finds_unlikely_lead_to_words(offline):
-    assert solved_with_forced_programs(offline)["stage"] == "words"
-
-
 def test_a_terminal_shows_the_text_before_a_sample_ends(offline):
     ours, theirs = pty.openpty()
     shown = b""
@@ -261,13 +239,6 @@ def test_long_samples_wait_for_room_in_the_cache(offline):
     assert (solved["usage"]["completion_tokens"], solved["degraded"]) == (8 * 80, False)
 
 
-def test_names_the_build_for_an_nvidia_gpu(monkeypatch):
-    monkeypatch.setattr(llama_engine, "has_gpu", lambda: False)
-    monkeypatch.setattr(shutil, "which", lambda name: name)
-    advice = re.search("runs on the CPU.*pip install.*cu128 '(xllamacpp.*<.*)'", llama_engine.device_note())
-    assert f'"{advice[1]}"' in (Path(__file__).parents[2] / "pyproject.toml").read_text()
-
-
 def test_without_a_network_it_says_so(tmp_path):
     done = run(command("solve", QUESTION), environment(tmp_path))
     assert (done.returncode, done.stderr.count("\n")) == (1, 1)
@@ -277,8 +248,8 @@ def test_without_a_network_it_says_so(tmp_path):
 @pytest.mark.parametrize(("missing", "why"), [("disk", "GB of disk space"), ("memory", "GiB of memory")])
 def test_refuses_before_the_download_what_does_not_fit(missing, why, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    monkeypatch.setattr(model_file, "_described", lambda name: model_file.HubFile(name, "", 10**9, ""))
-    monkeypatch.setattr(llama_engine, "available_bytes", lambda: 10**9 if missing == "memory" else 10**10)
+    monkeypatch.setattr(model_file, "_described", lambda name: download.HubFile("", name, "", 10**9, ""))
+    monkeypatch.setattr(devices, "available_bytes", lambda: 10**9 if missing == "memory" else 10**10)
     full = shutil.disk_usage(tmp_path)._replace(free=10**9)
     monkeypatch.setattr(shutil, "disk_usage", lambda path: full)
     with pytest.raises(quorum.QuorumError, match=why):

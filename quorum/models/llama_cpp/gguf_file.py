@@ -69,6 +69,7 @@ def read_gguf(path: Path) -> GgufFile:
     sizes = {key.removeprefix(prefix): value for key, value in fields.items() if key.startswith(prefix)}
     if not sizes.get("context_length") or not sizes.get("block_count"):
         raise InputError(f"{path}: the file gives no context length or no layers. Name that of a language model.")
+    # They are stored in fp32, and a negative top-k keeps all tokens.
     recommended = {ours: fields.get(f"general.sampling.{theirs}") for ours, theirs in _SAMPLING.items()}
     return GgufFile(
         parts=parts,
@@ -76,7 +77,7 @@ def read_gguf(path: Path) -> GgufFile:
         context=sizes["context_length"],
         bytes_per_token=_bytes_per_token(sizes),
         chat_template=fields.get("tokenizer.chat_template", ""),
-        sampling={name: round(value, 6) for name, value in recommended.items() if value is not None},  # they are fp32
+        sampling={name: max(round(value, 6), 0) for name, value in recommended.items() if value is not None},
     )
 
 

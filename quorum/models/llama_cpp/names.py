@@ -5,6 +5,7 @@ import re
 from pathlib import Path
 
 from quorum.models.llama_cpp.gguf_file import MAGIC
+from quorum.models.names import AND
 
 QUANT = r"(?:UD-)?(?:[IT]?Q\d\w*|BF16|FP?(?:16|32)|[MN][XV]FP4\w*)"  # such as Q4_K_M, IQ4_XS and MXFP4
 _ON_HUB = re.compile(r"(?:hf\.co/|huggingface\.co/)?(?P<repository>\w[\w.-]*/\w[\w.-]*)(?::(?P<quant>\w[\w.-]*))?")
@@ -20,8 +21,9 @@ def gguf_path(name: str) -> Path | None:
     path = os.path.expanduser(name)
     if os.path.isfile(path):
         return Path(path) if name.lower().endswith(".gguf") or _starts_like_gguf(path) else None
-    has_prefix = ":" in name  # as URL#MODEL.gguf, vllm:MODEL.gguf and OWNER/NAME:FILE.gguf have
-    return Path(path) if name.lower().endswith(".gguf") and not has_prefix and not os.path.isdir(path) else None
+    if ":" in name or AND in name or os.path.isdir(path):  # such as URL#MODEL.gguf and OWNER/NAME:FILE.gguf
+        return None
+    return Path(path) if name.lower().endswith(".gguf") else None
 
 
 def _starts_like_gguf(path: str) -> bool:

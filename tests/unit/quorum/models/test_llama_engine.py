@@ -10,9 +10,9 @@ import pytest
 import torch
 
 from lab.studies.gguf_adapters import write_lora
-from quorum.errors import InputError, QuorumError
+from quorum.errors import InputError
 from quorum.models import Request, SamplingParams, llama_engine
-from quorum.models.llama_cpp import model_file, processor, slot_pool
+from quorum.models.llama_cpp import model_file, slot_pool
 from quorum.models.llama_cpp.cache_budget import CacheBudget
 from quorum.models.llama_cpp.client import LlamaClient
 from quorum.models.llama_cpp.convert import write_gguf
@@ -35,14 +35,14 @@ def server(tmp_path_factory):
     weight, layer = np.random.default_rng(0).normal(size=(4, 64)), "model.layers.0.self_attn.o_proj"
     factors = {f"{layer}.lora_A.weight": weight, f"{layer}.lora_B.weight": weight.T.copy()}
     adapter = write_lora(factors, folder / "adapter.gguf", config=config, alpha=4)
-    server = LlamaServer(path, context=2048, adapters=[adapter, adapter])
+    server = LlamaServer(path, context=2048, adapters=[adapter])
     server.start()
     with server._process:
         yield server
 
 
 def test_samples(server, monkeypatch):
-    monkeypatch.setattr(llama_engine, "_server", lambda: server)
+    monkeypatch.setattr(llama_engine, "_local_server", lambda: server)
     params = SamplingParams(max_tokens=4, extra_body={"grammar": "root ::= [0-9]{20}"})  # random bytes are no UTF-8
     drawn = list(llama_engine.LlamaEngine(chat=False).sample([Request("2 + 3 =", (0, 1))], params))
     assert sorted((c.sample, c.finish_reason, len(c.text)) for c in drawn) == [(0, "length", 4), (1, "length", 4)]
@@ -50,9 +50,9 @@ def test_samples(server, monkeypatch):
 
 @pytest.fixture
 def engine(server, monkeypatch):
-    monkeypatch.setattr(llama_engine, "_server", lambda: server)
+    monkeypatch.setattr(llama_engine, "_local_server", lambda: server)
     engine = llama_engine.LlamaEngine()
-    engine.keeps_cache = True
+    engine.keep_caches()
     return engine
 
 
@@ -66,34 +66,17 @@ def test_a_verdict_reads_no_sample_again_however_many_came_after_it(engine, serv
     assert not list(server.folder.iterdir())
 
 
-def test_only_programs_get_the_adapter_and_what_it_has_cached(engine):
-    params = SamplingParams(temperature=0, max_tokens=12, extra_body={"grammar": "root ::= [0-9]{40}"})
-
-    def token_prob(sampler):
-        drawn = list(sampler.sample([Request("Problem: What is 2 + 3?", (0, 1), is_raw=True)], params))
-        return drawn[0].mean_token_prob
-
-    plain, adapted, *again = map(token_prob, [engine, engine.program_writer] * 2)
-    assert adapted != pytest.approx(plain, rel=0.01)
-    assert again == pytest.approx([plain, adapted], rel=0.002)
-
-
-def test_the_adapter_for_programs_is_optional(engine, server, monkeypatch):
-    monkeypatch.setattr(server, "adapters", server.adapters[:1])
-    assert engine.program_writer is None
-
-
-def test_requests_with_different_adapters_take_turns():
+def test_requests_wait_for_room_in_the_order_of_their_arrival():
     budget, log = CacheBudget(100), []
 
-    async def request(name, adapter):
-        async with budget.reserved(1, adapter):
+    async def request(name, num_tokens):
+        async with budget.reserved(num_tokens):
             log.append(name.upper())
             await asyncio.sleep(0.01)
             log.append(name)
 
     async def four():
-        await asyncio.gather(request("a", None), request("b", None), request("c", 1), request("d", None))
+        await asyncio.gather(request("a", 1), request("b", 1), request("c", 200), request("d", 1))
 
     run(four())
     assert "".join(log) == "ABabCcDd"
@@ -163,14 +146,3 @@ def test_downloads_the_pinned_revision_unless_a_mirror_lacks_it(known, monkeypat
     files = dict.fromkeys(known, SimpleNamespace(size=1, etag="a"))
     monkeypatch.setattr("huggingface_hub.get_hf_file_metadata", lambda url, **_: files[url.split("/")[-2]])
     assert model_file._described("config.json").url.endswith(f"/{known[0]}/config.json")
-
-
-def test_without_avx2_only_a_build_that_crashes_is_refused(tmp_path, monkeypatch):
-    (tmp_path / "cpuinfo").write_text("flags: sse4_2 avx")
-    monkeypatch.chdir(tmp_path)  # for a core dump
-    monkeypatch.setattr("platform.machine", lambda: "x86_64")
-    monkeypatch.setattr(processor, "CPU_INFO", tmp_path / "cpuinfo")
-    processor.check_processor.__wrapped__()
-    monkeypatch.setattr(processor, "PROBE", "import signal; signal.raise_signal(signal.SIGILL)")
-    with pytest.raises(QuorumError, match="needs a processor with AVX2"):
-        processor.check_processor.__wrapped__()
