@@ -112,7 +112,7 @@ def test_a_file_turns_on_no_penalty_for_repeating(tmp_path):
 
 
 def test_what_llama_cpp_cannot_run_is_explained(tmp_path):
-    with pytest.raises(QuorumError, match="unknown model architecture.*newer than Quorum's llama.cpp"):
+    with pytest.raises(QuorumError, match=r"unknown model architecture.*newer than Quorum's llama.cpp"):
         load_generator(str(write_tiny_gguf(tmp_path / "new.gguf", architecture="llama99")))
     with pytest.raises(InputError, match="no chat template"):
         load_generator(str(write_tiny_gguf(tmp_path / "base.gguf", template=None)), chat=True)

@@ -104,17 +104,15 @@ def _why_no_generator(fields: Mapping[str, Any]) -> str | None:
 
 def _bytes_per_token(sizes: Mapping[str, Any]) -> int:
     """Some models give their heads layer by layer. Recurrent layers have none, and no cache that grows."""
-
-    def by_layer(value: int | tuple[int, ...]) -> tuple[int, ...]:
-        return value if isinstance(value, tuple) else (value,) * sizes["block_count"]
-
-    heads = by_layer(sizes.get("attention.head_count", 0))
-    if not any(heads):
+    heads = sizes.get("attention.head_count", 0)
+    max_heads = max(heads, default=0) if isinstance(heads, tuple) else heads
+    if not max_heads:
         return 0
-    cached_heads = by_layer(sizes.get("attention.head_count_kv", heads))
-    head_size = sizes.get("embedding_length", 0) // max(heads)
+    cached = sizes.get("attention.head_count_kv", heads)
+    num_cached = sum(cached) if isinstance(cached, tuple) else cached * sizes["block_count"]
+    head_size = sizes.get("embedding_length", 0) // max_heads
     width = sizes.get("attention.key_length", head_size) + sizes.get("attention.value_length", head_size)
-    return int(sum(cached_heads) * width * CACHE_BYTES // (sizes.get("full_attention_interval") or 1))
+    return int(num_cached * width * CACHE_BYTES // (sizes.get("full_attention_interval") or 1))
 
 
 def _fields(path: Path) -> Mapping[str, Any]:

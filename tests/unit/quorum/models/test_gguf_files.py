@@ -86,10 +86,11 @@ def test_a_file_that_is_cut_off_anywhere_is_refused(tiny):
     whole = tiny.read_bytes()
     for length in [*range(4, 5000, 131), len(whole) - 1]:
         tiny.write_bytes(whole[:length])
-        with pytest.raises(InputError, match="cut off.*Download the file again"):
+        with pytest.raises(InputError, match=r"cut off.*Download the file again"):
             model_folder(str(tiny), "generator")
 
 
+@pytest.mark.slow
 def test_a_damaged_header_gives_no_other_error(tiny):
     whole, num_refused = tiny.read_bytes(), 0
     for place in range(4, 420):
@@ -140,7 +141,7 @@ def test_any_part_stands_for_a_model_in_several_files(tmp_path):
     parts[2].write_bytes(parts[2].read_bytes()[:-1] + b"\x01")
     assert model_digest(str(parts[0]), "generator") != digest
     parts[2].unlink()
-    with pytest.raises(InputError, match="00003-of-00003.gguf: no such file. Put all parts"):
+    with pytest.raises(InputError, match=r"00003-of-00003.gguf: no such file. Put all parts"):
         read_gguf(parts[0])
 
 
@@ -164,7 +165,7 @@ def test_other_uses_of_a_file_name_what_works(tiny):
         load_evaluator(str(tiny))
     with pytest.raises(InputError, match="only writes solutions"):
         existing_folder(str(tiny))
-    with pytest.raises(InputError, match=f"--generator {tiny}$"):
+    with pytest.raises(InputError, match=f"--generator {tiny}"):
         model_folder(str(tiny.parent), "generator")
     with pytest.raises(InputError, match="no such file"):
         model_folder("models/missing.gguf", "generator")

@@ -42,14 +42,14 @@ def test_the_cache_shrinks_before_layers_leave_the_gpu(free_gib, context, device
 
 def test_without_a_gpu_the_cache_follows_the_free_memory(monkeypatch):
     assert [placed(monkeypatch, None, system_gib=gib).context for gib in (5, 4, 3)] == list(CONTEXTS)
-    with pytest.raises(QuorumError, match="needs 2.8 GiB of memory, and 2.5 GiB are free.*smaller GGUF file"):
+    with pytest.raises(QuorumError, match=r"needs 2.8 GiB of memory, and 2.5 GiB are free.*smaller GGUF file"):
         placed(monkeypatch, None, system_gib=2.5)
 
 
 def test_only_a_card_adds_memory(monkeypatch):
     large = {"system_gib": 16, "num_bytes": 18 * GIB}
     assert placed(monkeypatch, Gpu(23 * GIB, shares_memory=False), **large) == Placement(32_768, "GPU")
-    with pytest.raises(QuorumError, match="16.0 GiB are free"):
+    with pytest.raises(QuorumError, match=r"16.0 GiB are free"):
         placed(monkeypatch, Gpu(23 * GIB, shares_memory=True), **large)
 
 
