@@ -9,7 +9,7 @@ from quorum.config import check_recipe
 from quorum.errors import InputError
 from quorum.loading.by_name import EMBEDDED, model_card, model_folder, uses_http
 from quorum.loading.chat_templates import chat_template, warn_if_turns_never_end
-from quorum.loading.local import LOCAL_SAMPLING, is_local, local_max_tokens
+from quorum.loading.local import LOCAL_SAMPLING, is_local
 from quorum.models import Sampler, SamplingParams
 from quorum.models.llama_cpp.names import is_gguf
 from quorum.models.model_folder import ModelCard, check_hub_model
@@ -67,8 +67,6 @@ def generation(model: str | Sampler, options: GeneratorOptions) -> Generation:
         for field in ("temperature", "top_p", "top_k", "min_p", "presence_penalty", "max_tokens", "extra_body")
         if (value := getattr(options, field)) is not None
     }
-    if is_local(name):
-        given = {"max_tokens": local_max_tokens(options), **given}
     if is_local(name) or is_gguf(name):
         given = {field: value for field, value in LOCAL_SAMPLING.items() if not own.get(field)} | given
     used = {field: value for field, value in own.items() if field not in given and value != FROM_FILE[field]}

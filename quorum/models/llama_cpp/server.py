@@ -5,6 +5,7 @@ So it ends with its parent, however the parent ends. Run as a module, this file 
 
 import json
 import os
+import re
 import secrets
 import shutil
 import subprocess
@@ -88,7 +89,7 @@ class LlamaServer:
             process.stdin.flush()
             if not (address := process.stdout.readline().decode().strip()):
                 log.seek(0)
-                said = " ".join(log.read().decode(errors="replace").split())[-400:] or f"exit code {process.wait()}"
+                said = _cause(log.read().decode(errors="replace")) or f"exit code {process.wait()}"
                 raise QuorumError(f"llama.cpp cannot run {self.model.path}: {said.rstrip('.')}. {_advice(said)}")
         self.url, self._settings["port"] = f"{address}/v1", int(address.rpartition(":")[2])
 
@@ -96,6 +97,12 @@ class LlamaServer:
 def _end(process: "subprocess.Popen[bytes]") -> None:
     with process:  # closes the pipes, and waits
         process.kill()
+
+
+def _cause(log: str) -> str:
+    """The first error in llama.cpp's log, of which later ones follow; else its end."""
+    first = re.search(r"error loading model: (.*)", log)
+    return " ".join((first[1] if first else log).split())[-400:]
 
 
 def _advice(said: str) -> str:
@@ -125,7 +132,10 @@ def _serve(settings: dict[str, Any]) -> None:
     params.slot_save_path, params.endpoint_slots = settings["folder"] + os.sep, True
     if settings["num_threads"] is not None:
         params.cpuparams.n_threads = params.cpuparams_batch.n_threads = settings["num_threads"]
-    server = xllamacpp.Server(params)
+    try:
+        server = xllamacpp.Server(params)
+    except RuntimeError:  # llama.cpp has logged the cause
+        sys.exit(1)
     print(server.listening_address, file=reply, flush=True)
     sys.stdin.read()
     shutil.rmtree(settings["folder"], ignore_errors=True)
