@@ -142,6 +142,8 @@ def grade_programs(args: argparse.Namespace) -> int:
         return 0
     for name, reason in itertools.islice(tally.broken.items(), MOST_NAMED):
         print(inert(f"the tests of problem {name} cannot run: {reason}"), file=sys.stderr)
+    if len(tally.broken) > MOST_NAMED:
+        print(f"the tests of {counted(len(tally.broken), 'problem')} in all cannot run", file=sys.stderr)
     print(inert(f"{args.output}: {_summary(tally)}"), file=sys.stderr)
     return 0
 
@@ -149,7 +151,10 @@ def grade_programs(args: argparse.Namespace) -> int:
 def _summary(tally: "ProgramTally") -> str:
     """`96 programs, 41.7% pass all tests; failures: 40 wrong result, 10 NameError, 6 time limit`."""
     text = f"{counted(tally.programs, 'program')}, {tally.passed / tally.programs:.1%} pass all tests"
-    failures = [f"{number:,} {reason}" for reason, number in tally.failures.most_common(MOST_NAMED)]
+    named = tally.failures.most_common(MOST_NAMED)
+    failures = [f"{number:,} {reason}" for reason, number in named]
+    if num_others := tally.failures.total() - sum(number for _, number in named):
+        failures.append(f"{num_others:,} for other reasons")
     return f"{text}; failures: {', '.join(failures)}" if failures else text
 
 

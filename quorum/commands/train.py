@@ -267,15 +267,16 @@ def _dry_run(args: argparse.Namespace, recipe: Any) -> int:
 
 def _train_reranker(args: argparse.Namespace) -> int:
     """Learn from graded samples, and say what that adds to the majority vote."""
-    from quorum.api.rerankers import train_reranker
+    from quorum.api.rerankers import train_with_notes
     from quorum.api.sample_data import sample_files
 
     check_file(args.output)
     files = sample_files(args.files)
     check_not_read([*files, args.references], args.output)
-    reranker = train_reranker(files, scores=args.scores, progress=not args.quiet, **sample_options(args))
+    reranker, notes = train_with_notes(files, scores=args.scores, progress=not args.quiet, options=sample_options(args))
     reranker.save(args.output)
-    print(inert(reranker.summary), file=sys.stderr)
+    for line in (*notes, reranker.summary):
+        print(inert(line), file=sys.stderr)
     print(f"Choose answers with it: quorum rerank FILE --evaluator {args.output}", file=sys.stderr)
     print(args.output)
     return 0

@@ -58,15 +58,24 @@ class Savings:
     _counts: TokenCounts = field(repr=False)
     _weights: Sequence[FloatArray] | None = field(repr=False)
     _seed: int
+    _num_all_problems: int
+
+    @property
+    def _part(self) -> str:
+        """`660 of 1,319 problems`; empty if all were replayed."""
+        if self.race.num_problems == self._num_all_problems:
+            return ""
+        return f"{self.race.num_problems:,} of {self._num_all_problems:,} problems"
 
     @property
     def sentence(self) -> str:
         race = self.race
+        scope = f", replayed on {self._part}" if self._part else ""
         return (
             f"`--stop race` would take {'about ' * race.is_estimated}{100 * race.tokens:.0f}% of the tokens of the "
             f"vote over {race.n} samples and {race.wait:.1f} times its waiting time, and change accuracy by "
-            f"{points(race.difference)} points ({points(race.low)} to {points(race.high)}). `quorum plan` finds the "
-            "cheapest way to come close to the vote."
+            f"{points(race.difference)} points ({points(race.low)} to {points(race.high)}{scope}). `quorum plan` "
+            "finds the cheapest way to come close to the vote."
         )
 
     def as_dict(self) -> dict[str, Any]:
@@ -94,7 +103,10 @@ class Savings:
             f"Accuracy by tokens per problem. The vote over {games.budget} samples reaches {percent(votes[-1][1])}%; "
             f"a race takes {100 * self.race.tokens:.0f}% of its tokens."
         )
-        x, y = linear_axis("tokens per problem", [0, *xs]), linear_axis("accuracy", ys, is_percent=True)
+        label = "accuracy"
+        if self._part:
+            label, alt = f"accuracy on {self._part}", f"{alt} Replayed on {self._part}."
+        x, y = linear_axis("tokens per problem", [0, *xs]), linear_axis(label, ys, is_percent=True)
         return line_chart(lines, x, y, alt=alt)
 
 
@@ -108,7 +120,8 @@ def savings(
         weights: for each problem, a held-out score of each candidate; adds a line to the chart.
     """
     budget = min(len(problem.candidates) for problem in problems)
-    step = -(-len(problems) // MAX_PROBLEMS)
+    num_all_problems = len(problems)
+    step = -(-num_all_problems // MAX_PROBLEMS)
     problems, weights = problems[::step], None if weights is None else weights[::step]
     counts = count_tokens(problems) if budget >= MIN_SAMPLES else None
     if counts is None or counts.lengths is None:
@@ -127,7 +140,7 @@ def savings(
         high=found.high,
         is_estimated=counts.is_estimated,
     )
-    return Savings(race, games, counts, weights, seed)
+    return Savings(race, games, counts, weights, seed, num_all_problems)
 
 
 def _per_sample(counts: TokenCounts) -> float:

@@ -29,6 +29,7 @@ class ScoringCost:
     Attributes:
         calls, rounds: calls of the evaluator, and the batches in which they go out one after another.
         share: of the calls that the rule `all` makes.
+        num_problems, num_all_problems: those that were replayed, and those of the report.
     """
 
     rule: str
@@ -36,6 +37,8 @@ class ScoringCost:
     calls: float
     share: float
     rounds: float
+    num_problems: int
+    num_all_problems: int
 
 
 def replay_scoring(
@@ -75,20 +78,24 @@ def scoring_costs(problems: Sequence[GradedProblem], n: int, *, seed: int) -> tu
     """Each rule with n samples, `all` first. Of many problems, an evenly spaced part is replayed."""
     if has_rank_scores(problems):
         return ()
+    num_all_problems = len(problems)
     problems = problems[:: -(-len(problems) * n // MAX_DRAWS)]
     num_orders = min(MAX_ORDERS, max(1, MAX_DRAWS // (len(problems) * n)))
     costs: list[ScoringCost] = []
     means = np.mean([_replayed(problem, list(SCORING_RULES), n, num_orders, seed) for problem in problems], axis=0)
     for rule, (accuracy, calls, rounds) in zip(SCORING_RULES, means.tolist(), strict=True):
         share = calls / costs[0].calls if costs and costs[0].calls else 1.0
-        costs.append(ScoringCost(rule, accuracy, calls, share, rounds))
+        costs.append(ScoringCost(rule, accuracy, calls, share, rounds, len(problems), num_all_problems))
     return tuple(costs)
 
 
 def scoring_sentence(costs: Sequence[ScoringCost]) -> str:
     every, exact, lazy = costs
-    return (
+    text = (
         f"The weighted vote takes {every.calls:.1f} calls of the evaluator per problem. `--scoring exact` gives the "
         f"same answers with {100 * exact.share:.0f}% of them; `--scoring lazy` takes {100 * lazy.share:.0f}%, and "
         f"changes accuracy by {points(lazy.accuracy - every.accuracy)} points."
     )
+    if every.num_problems < every.num_all_problems:
+        text += f" This was replayed on {every.num_problems:,} of {every.num_all_problems:,} problems."
+    return text

@@ -13,7 +13,6 @@ from quorum.reranking.display.markup import Block, to_markdown
 from quorum.reranking.display.names import RERANKER, MetricName, listed, title
 from quorum.reranking.display.numbers import counted, p_value, percent, points
 from quorum.reranking.display.tables import Table
-from quorum.reranking.estimators.estimates import measured_in_both
 from quorum.reranking.estimators.intervals import AdjustedComparison, agreeing_intervals, compare_all
 from quorum.reranking.grading.summary import InputSummary
 from quorum.reranking.report.runs import MetricKey, MetricValues, Run
@@ -143,7 +142,7 @@ def compare_runs(
     warnings = _without_greedy(a_values, b_values)
     reranker_note = None
     if strategies is None or RERANKER in strategies:
-        rerankers, reranker_note = _rerankers(a, b, ids, size, seed=seed)
+        rerankers, reranker_note = _rerankers(a, b, ids, size, metrics=(a_values, b_values), seed=seed)
         for values, reranker in zip((a_values, b_values), rerankers, strict=False):
             values[RERANKER, size, None] = reranker
         if strategies is not None and not rerankers:
@@ -210,21 +209,35 @@ def compare_runs(
     )
 
 
-def _rerankers(a: Run, b: Run, ids: Sequence[str], n: int, *, seed: int) -> tuple[list[MetricValues], str | None]:
-    """A reranker for each run on the problems that both measure, or none; and what to say about that."""
+def _rerankers(
+    a: Run, b: Run, ids: Sequence[str], n: int, *, metrics: Sequence[dict[MetricKey, MetricValues]], seed: int
+) -> tuple[list[MetricValues], str | None]:
+    """A reranker for each run on the problems that both measure, or none; and what to say about that.
+
+    These problems may be easier than the others. So each run's values are shifted by as much as the vote in its
+    `metrics` is more accurate on all problems, as in a report.
+    """
     rerankers = list[MetricValues]()
     for run in (a, b):
         values = run.reranker(ids, n, seed=seed)
         if isinstance(values, str):
             return [], values
         rerankers.append(values)
-    common = measured_in_both(rerankers[0].values, rerankers[1].values)
-    if len(common[0]) == len(ids):
+    is_measured_P = ~np.isnan(rerankers[0].values + rerankers[1].values)
+    if is_measured_P.all():
         return rerankers, None
-    if not len(common[0]):
+    if not is_measured_P.any():
         return [], "The learned reranker is left out: the runs measured it on different problems."
-    note = f"To save time, the learned reranker is compared on {len(common[0]):,} of the problems, picked at random."
-    return [MetricValues(values, known.estimator) for values, known in zip(common, rerankers, strict=True)], note
+    estimates = []
+    for reranker, others in zip(rerankers, metrics, strict=True):
+        values_P, vote_P = reranker.values[is_measured_P], others[VOTE, n, None].values
+        accuracy = np.clip(vote_P.mean() + values_P.mean() - vote_P[is_measured_P].mean(), 0.0, 1.0)
+        estimates.append(MetricValues(values_P + (accuracy - values_P.mean()), reranker.estimator))
+    note = (
+        f"To save time, the learned reranker is compared on {is_measured_P.sum():,} of the problems, picked at random. "
+        "Its row is an estimate: the vote on all problems, plus its gain on those."
+    )
+    return estimates, note
 
 
 def _bounds(

@@ -14,11 +14,12 @@ MAX_MODELS = 50
 
 @dataclass(frozen=True, slots=True)
 class ModelAccuracy:
-    """The share of a model's samples that are correct."""
+    """The share of a model's samples that are correct, on the `num_problems` problems that it has samples for."""
 
     model: str
     num_samples: int
     accuracy: float
+    num_problems: int
 
 
 def model_accuracies(problems: Sequence[GradedProblem]) -> tuple[ModelAccuracy, ...]:
@@ -35,7 +36,11 @@ def model_accuracies(problems: Sequence[GradedProblem]) -> tuple[ModelAccuracy, 
             if candidate.model is not None:
                 num_samples[candidate.model] += 1
                 num_correct[candidate.model] += is_right
-    found = [ModelAccuracy(model, number, num_correct[model] / number) for model, number in num_samples.items()]
+    num_problems = Counter(model for models in names for model in models)
+    found = [
+        ModelAccuracy(model, number, num_correct[model] / number, num_problems[model])
+        for model, number in num_samples.items()
+    ]
     return tuple(sorted(found, key=lambda m: (-m.accuracy, m.model)))
 
 

@@ -26,8 +26,11 @@ class RecalculatedVote:
     """The majority vote of recalculated samples.
 
     Attributes:
+        accuracy: on all problems of the report. If only some were read, it is the plain vote on all, plus `difference`.
         difference, low, high, p_value: against the plain vote of the same samples, paired and not adjusted.
         num_problems, num_corrected: the problems that were measured, and their samples that got another answer.
+        num_all_problems, plain_accuracy: the problems of the report, and the plain vote of as many samples on these.
+        num_unread: samples of the measured problems that are empty or too long to read, and vote as they are.
     """
 
     accuracy: Metric
@@ -37,6 +40,9 @@ class RecalculatedVote:
     p_value: float
     num_problems: int
     num_corrected: int
+    num_all_problems: int
+    plain_accuracy: float
+    num_unread: int
 
     def cells(self) -> dict[str, str]:
         p = p_value(self.p_value) if self.p_value < SIGNIFICANCE else "not significant"
@@ -45,7 +51,7 @@ class RecalculatedVote:
             "accuracy": f"{percent(self.accuracy.value)}%",
             "95% CI": interval(self.accuracy.low, self.accuracy.high),
             "vs. majority vote": f"{points(self.difference)} ({p})",
-            "method": f"vote after correcting slips, on {self._scope}",
+            "method": self._method,
         }
 
     def sentence(self, files: str) -> str:
@@ -53,14 +59,26 @@ class RecalculatedVote:
             f"{points(self.difference)} points on {self._scope} "
             f"(95% CI {points(self.low)} to {points(self.high)}, unadjusted {p_value(self.p_value)})"
         )
+        if self.num_unread:
+            figures += f", without correcting {counted(self.num_unread, 'long or empty solution')}"
         if self.difference <= 0 or self.p_value >= SIGNIFICANCE:
             return f"Correcting slips in arithmetic brings no significant gain: {figures}."
         command = f"quorum rerank {files} --recalculate -o answers.jsonl"
         return f"**Correcting slips in arithmetic improves the vote**: {figures}. It needs no model: `{command}`"
 
     @property
+    def _method(self) -> str:
+        if self.num_problems == self.num_all_problems:
+            return f"vote after correcting slips, on {self._scope}"
+        plain = f"Maj1@{self.accuracy.n} ({percent(self.plain_accuracy)}%)"
+        return f"estimate: {plain} plus the gain of correcting slips on {self._scope}"
+
+    @property
     def _scope(self) -> str:
-        return f"{counted(self.num_problems, 'problem')} with {counted(self.accuracy.n, 'sample')} each"
+        problems = counted(self.num_all_problems, "problem")
+        if self.num_problems < self.num_all_problems:
+            problems = f"{self.num_problems:,} of {problems}"
+        return f"{problems} with {counted(self.accuracy.n, 'sample')} each"
 
 
 def recalculated_vote(
@@ -75,9 +93,21 @@ def recalculated_vote(
     if not (num_corrected := sum(bool(c.corrections) for problem in corrected for c in problem.candidates)):
         return None
     before, after = (estimate_votes(side, [n], seed=seed)[0] for side in (written, corrected))
-    (accuracy,) = summarise([replace(after, name="recalculated")], seed=seed)
+    (plain,) = estimate_votes(problems, [n], seed=seed)  # the problems that were read may be easier than the others
+    (accuracy,) = summarise([replace(after, name="recalculated", offset=plain.mean - before.mean)], seed=seed)
     gain = compare(after.values, before.values, seed=seed)
-    return RecalculatedVote(accuracy, gain.difference, gain.low, gain.high, gain.p_value, len(written), num_corrected)
+    return RecalculatedVote(
+        accuracy=accuracy,
+        difference=gain.difference,
+        low=gain.low,
+        high=gain.high,
+        p_value=gain.p_value,
+        num_problems=len(written),
+        num_corrected=num_corrected,
+        num_all_problems=len(problems),
+        plain_accuracy=plain.mean,
+        num_unread=sum(is_unread),
+    )
 
 
 def _affordable(problems: Sequence[GradedProblem], n: int, seed: int) -> tuple[list[GradedProblem], int]:
