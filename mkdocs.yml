@@ -9,7 +9,7 @@ markdown_extensions: [tables, pymdownx.highlight, pymdownx.superfences, toc: {pe
 nav:
   - README.md
   - Start: [docs/README.md, docs/tutorial.md, docs/concepts.md]
-  - Solve: [docs/solve.md, docs/methods.md, docs/serving.md]
+  - Solve: [docs/solve.md, docs/model-servers.md, docs/methods.md, docs/serving.md]
   - Measure: [docs/report.md, docs/formats.md, docs/answers.md, docs/planning.md]
   - Rerank: [docs/choosing.md, docs/reranker.md, docs/evaluator.md, docs/bulk.md]
   - Train: [docs/training.md, docs/training-on-gpus.md, docs/problems.md]

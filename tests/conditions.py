@@ -18,6 +18,7 @@ ACCEPTED_SKIPS = re.compile(  # any other reason fails where the variable CI is 
         [
             "needs a GPU|GiB on GPUs|could not import 'vllm'",
             "QUORUM_TEST_SERVER names no server|no folder with qwen2.5-coder",
+            "Ollama is not installed",  # .ci/run installs it where there is micromamba
             "does not apply:",  # a contract test, to one of its engines or versions
             "`make test-data` cannot download it",
             *(

@@ -1,6 +1,6 @@
 """Any server with OpenAI's API: vLLM, SGLang, llama.cpp, Ollama, LM Studio, hosted models.
 
-Servers differ in what they support; docs/solve.md has a table.
+Servers differ in what they support; docs/model-servers.md has a table.
 """
 
 import contextlib
@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 from quorum.errors import InputError, Unavailable
 from quorum.models.base_sampler import BaseSampler
 from quorum.models.caller import check_caller
-from quorum.models.protocols import Completion, ErrorReply, Request, SamplingParams
+from quorum.models.protocols import TOKEN_LIMIT, Completion, ErrorReply, Request, SamplingParams
 from quorum.models.remote.draw import ServerDraw, Shared
 from quorum.models.remote.errors import RateLimited, RequestRejected, translated
 from quorum.models.remote.event_loop import run, run_all, submit
@@ -41,9 +41,13 @@ class OpenAIEngine(BaseSampler):
         api_key, chat, timeout_s, max_retries: see `ModelServer`.
         concurrency: samples at a time per server; None uses a number that keeps this kind of server busy. Use 1 if the
             server has one random state for all requests, as `transformers serve` does.
+
+    Attributes:
+        is_managed: Quorum has started the server, so the user gets no advice on its options.
     """
 
     has_slots = draws_in_tasks = has_server = forwards = calls_tools = True
+    is_managed = False
 
     def __init__(
         self,
@@ -60,7 +64,7 @@ class OpenAIEngine(BaseSampler):
         options: dict[str, Any] = {"api_key": api_key, "chat": chat, "timeout_s": timeout_s, "max_retries": max_retries}
         servers = [ModelServer(one, model, num_connections=concurrency, **options) for one in urls]
         self._pool = ServerPool(servers, max_retries=max_retries)
-        self._shared = Shared(self._pool)
+        self._shared = Shared(self._pool, self.is_managed)
 
     @cached_property
     def name(self) -> str:
@@ -116,6 +120,8 @@ class OpenAIEngine(BaseSampler):
             for completion in completions:
                 number = completion.request
                 arrived[number].append(completion)
+                if completion.limit != TOKEN_LIMIT:
+                    self._shared.say_once(f"A sample reached {completion.limit}.")
                 if len(arrived[number]) == len(asked[number].seeds):
                     for note in sample_notes(arrived[number], 0 if is_judge else params.temperature):
                         self._shared.say_once(note)

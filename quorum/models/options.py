@@ -34,13 +34,13 @@ class GeneratorOptions(PromptOptions):
     """How to prompt a generator and sample from it. None leaves the choice to the model."""
 
     temperature: NonNegativeFloat | None = Field(
-        default=None, description="0 is greedy; by default the model's own, else 0.6"
+        default=None, description="0 is greedy; by default an in-process model's own, else 0.6"
     )
     top_p: float | None = Field(
         default=None,
         gt=0.0,
         le=1.0,
-        description="share of the probability mass to draw tokens from; by default the model's own, else 0.95",
+        description="share of the probability mass to draw from; by default an in-process model's own, else 0.95",
     )
     top_k: NonNegativeInt | None = Field(
         default=None, description="number of most likely tokens to draw from, 0 for all; by default the model's own"

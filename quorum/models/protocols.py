@@ -29,8 +29,8 @@ class SamplingParams:
         extra_body: further fields for a server's API. An in-process model reads only `chat_template_kwargs`.
         explicit: names of the fields that someone has chosen. A server gets these even where they change nothing, such
             as `top_k` 0, because it may have limits of its own.
-        num_alternatives: log-probabilities that a server returns for each token; more than 1 fills
-            `Completion.last_tokens`.
+        num_alternatives: log-probabilities that a server returns for each token. More than 1 fills
+            `Completion.last_tokens`, and 0 saves the server time where nothing reads `Completion.mean_token_prob`.
 
     Raises:
         InputError: a number is out of range.
@@ -150,6 +150,7 @@ class Completion:
         turns: if the model ran Python, its messages and the outputs in OpenAI's format; `text` shows them as blocks.
         num_reread_tokens: tokens of the prompts of all turns after the first.
         limit: what it has reached if `finish_reason` is "length".
+        is_fresh: the server is known to draw each text anew, so equal texts are no sign of a cache.
     """
 
     request: int
@@ -173,6 +174,7 @@ class Completion:
     turns: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
     num_reread_tokens: int = 0
     limit: str = TOKEN_LIMIT
+    is_fresh: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

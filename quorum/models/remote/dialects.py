@@ -1,10 +1,6 @@
 """The requests that model servers understand, corrected from their own error messages.
 
-`docs/solve.md` has a table of servers, and `tests/golden/servers` has their errors and replies.
-
-Ollama has an API of its own. Its OpenAI endpoints ignore `top_k`, `min_p` and `chat_template_kwargs`, put plain prompts
-into the chat template, and silently drop the start of a text that is longer than the context. Its own endpoints do none
-of this. Source: `server/routes.go` and `openai/openai.go` of ollama/ollama.
+`docs/model-servers.md` has a table of servers, and `tests/golden/servers` has their errors and replies.
 """
 
 import re
@@ -40,6 +36,9 @@ class Dialect:
         top_k_for_all: the value of `top_k` that keeps all tokens.
         short_seeds: the server reads only short seeds.
         max_top_logprobs: the most alternatives per token that the server returns.
+        penalty_field: its field for a repetition penalty, which is turned off because numbers repeat in calculations.
+        may_cache: it may answer from a cache, or ignore the temperature. Only log-probabilities tell that from a
+            model that is sure of its text, so they are always asked for.
     """
 
     chat: bool
@@ -49,6 +48,8 @@ class Dialect:
     top_k_for_all: int = 0
     short_seeds: bool = False
     max_top_logprobs: int = TOP_LOGPROBS
+    penalty_field: str | None = None
+    may_cache: bool = True
 
     @property
     def path(self) -> str:
@@ -72,17 +73,16 @@ class Dialect:
                 fields[name] = getattr(params, name)
         if fields.get("top_k") == 0:
             fields["top_k"] = self.top_k_for_all
+        if self.penalty_field is not None:
+            fields[self.penalty_field] = 1.0
         if params.stop_strings:
             fields["stop"] = list(params.stop_strings)
         if stream and "stream" not in self.left_out and params.extra_body.get("stream", True):
             fields |= {"stream": True, "stream_options": {"include_usage": True}}
         # llama.cpp returns no log-probabilities for 0, 20 alternatives without a number, and refuses them with tools
-        return {
-            **self._prompt(request),
-            **self._known(fields),
-            **({} if "tools" in params.extra_body else self._logprobs(params.num_alternatives)),
-            **params.extra_body,
-        }
+        num_top = max(params.num_alternatives, 1) if self.may_cache else params.num_alternatives
+        logprobs = self._logprobs(num_top) if num_top and "tools" not in params.extra_body else {}
+        return {**self._prompt(request), **self._known(fields), **logprobs, **params.extra_body}
 
     def scoring(self, prompt: str, *, num_top: int, echo: bool = False) -> dict[str, Any]:
         """The body that asks for the most likely next tokens, or with `echo`, for the prompt's own tokens."""
@@ -99,6 +99,8 @@ class Dialect:
             return replace(self, max_top_logprobs=int(found[1]))
         if "logprob" in said.lower() and "logprobs" not in self.left_out:
             return replace(self, left_out=self.left_out | {"logprobs"})
+        if self.penalty_field is not None and self.penalty_field in said:
+            return replace(self, penalty_field=None)
         if self.top_k_for_all == 0 and _TOP_K_FOR_ALL.search(said):
             return replace(self, top_k_for_all=-1)
         if _NEW_LIMIT.search(said) and "max_tokens" not in self.renamed:
@@ -147,56 +149,3 @@ class Dialect:
             return {}
         num_top = min(num_top, self.max_top_logprobs)
         return {"logprobs": True, "top_logprobs": num_top} if self.chat else {"logprobs": num_top}
-
-
-CHAT, GENERATE = "/api/chat", "/api/generate"
-OLLAMA_GREETING = "Ollama is running"  # what its root says
-OLLAMA_OWNER = "library"  # of the models that come from Ollama
-_OPTIONS = ("temperature", "top_p", "top_k", "min_p", "presence_penalty", "seed", "stop")
-
-
-def ollama_request(body: dict[str, Any]) -> tuple[str, dict[str, Any]]:
-    """The endpoint and the body for a request in OpenAI's format."""
-    rest = dict(body)
-    options = {name: rest.pop(name) for name in _OPTIONS if name in rest}
-    limit = rest.pop("max_tokens", None)
-    options |= {"num_predict": -1 if limit is None else limit, **rest.pop("options", {})}
-    num_top = rest.pop("top_logprobs", rest.get("logprobs"))
-    wants_logprobs = bool(rest.pop("logprobs", False))
-    rest.pop("stream_options", None)
-    rest |= {"options": options, "stream": rest.get("stream", False), "truncate": False, "shift": False}
-    if wants_logprobs:
-        rest |= {"logprobs": True, "top_logprobs": num_top}
-    thinks = (rest.pop("chat_template_kwargs", None) or {}).get("enable_thinking")
-    thinks = rest.pop("reasoning_effort", thinks)
-    if thinks is not None:
-        rest["think"] = False if thinks == "none" else thinks
-    if "messages" in rest:
-        return CHAT, rest
-    return GENERATE, {**rest, "raw": True}
-
-
-def needs_openai_api(body: Mapping[str, Any]) -> bool:
-    """Whether a request has parts that Ollama's own API takes in another form, or not at all."""
-    messages = body.get("messages", ())
-    is_plain = all(
-        set(message) <= {"role", "content"} and isinstance(message.get("content"), str) for message in messages
-    )
-    return not is_plain or any(name in body for name in ("tools", "response_format", "frequency_penalty"))
-
-
-def from_ollama(reply: Any, *, is_piece: bool = False) -> Any:
-    """Ollama's reply, or a piece of its stream, in OpenAI's format. Anything else stays as it is."""
-    if not isinstance(reply, dict) or not ("message" in reply or "response" in reply):
-        return reply
-    reason = reply.get("done_reason") or ("stop" if reply.get("done") else None)
-    if reply.get("done") is False and not is_piece:  # Ollama has given up on a text that repeats itself
-        reason = "abort"
-    choice: dict[str, Any] = {"finish_reason": reason, "logprobs": {"content": reply.get("logprobs")}}
-    if "message" in reply:
-        message = reply["message"] or {}
-        choice["message"] = {"content": message.get("content"), "reasoning": message.get("thinking")}
-    else:
-        choice["text"] = reply["response"]
-    usage = {"prompt_tokens": reply.get("prompt_eval_count"), "completion_tokens": reply.get("eval_count")}
-    return {"choices": [choice], "usage": usage}

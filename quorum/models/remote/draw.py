@@ -5,7 +5,7 @@ from functools import partial
 from typing import Any
 
 from quorum.errors import Unavailable
-from quorum.models.protocols import Completion, Request, SamplingParams
+from quorum.models.protocols import TOKEN_LIMIT, Completion, Request, SamplingParams
 from quorum.models.remote.dialects import Dialect
 from quorum.models.remote.errors import SERVER_FAILED, RequestFailed, RequestRejected
 from quorum.models.remote.model_server import ModelServer
@@ -19,9 +19,10 @@ from quorum.terminal import say
 
 @dataclass
 class Shared:
-    """What all samples of an engine share."""
+    """What all samples of an engine share. For `is_managed`, see `OpenAIEngine`."""
 
     pool: ServerPool
+    is_managed: bool = False
     estimates: TokenEstimates = field(default_factory=TokenEstimates)
     said: set[str] = field(default_factory=set)
 
@@ -112,7 +113,7 @@ class ServerDraw:
             if reason == "error"
             else None,
             reasoning=reply.reasoning or None,
-            num_reasoning_tokens=reply.num_reasoning_tokens,
+            num_reasoning_tokens=self._num_reasoning_tokens(reply, num_tokens),
             mean_token_prob=mean_token_prob,
             tail_token_prob=tail_token_prob,
             is_chat=dialect.chat,
@@ -122,7 +123,15 @@ class ServerDraw:
             tool_calls=reply.tool_calls,
             message=reply.message if "tools" in self._params.extra_body else None,
             is_prompt_shared=self._stream.is_prompt_shared,
+            limit=TOKEN_LIMIT if self._shared.is_managed else reply.context_end or TOKEN_LIMIT,
+            is_fresh=not dialect.may_cache,
         )
+
+    def _num_reasoning_tokens(self, reply: Reply, num_tokens: int) -> int | None:
+        """Where no log-probabilities were asked for, the pieces of the stream stand for the tokens."""
+        if reply.num_reasoning_tokens is None and reply.reasoning and not self._params.num_alternatives:
+            return round(num_tokens * self._stream.share_before(reply.text))
+        return reply.num_reasoning_tokens
 
 
 def consecutive_seed(request: Request, sample: int) -> int:

@@ -104,6 +104,7 @@ TOO_LONG = re.compile(
 )
 _CONTEXT_SIZE = re.compile(r"context length (?:of|is) (\d+)")
 _PROMPT_SIZE = re.compile(r"(\d+) (?:tokens )?(?:from the input|in the (?:messages|prompt)|input tokens)")
+_CACHE_FULL = re.compile(r"context size has been exceeded", re.IGNORECASE)  # see `shared_cache.py`
 _OVERLOADED = re.compile(r"overload|capacity|busy|loading|too many|queue", re.IGNORECASE)
 _FLAGGED = re.compile(r"moderation|flagged", re.IGNORECASE)
 _NOT_SAID = ("input", "ctx", "url", "headers")  # parts of an error that repeat the request
@@ -172,7 +173,8 @@ def translated(url: str, error: ErrorReply, *, has_system: bool = False) -> Quor
         )
     if status in (400, 413) or (status == 403 and _FLAGGED.search(said)):
         rejected = RequestRejected(f"{url}: the server rejects the request: {said}")
-        rejected.is_too_long, rejected.room = bool(TOO_LONG.search(said)), _room(said)
+        rejected.is_too_long = bool(TOO_LONG.search(said)) and not is_cache_full(error)
+        rejected.room = _room(said)
         is_option = status == 400 and not rejected.is_too_long and UNSUPPORTED.search(said)
         return _option_error(url, said) if is_option else rejected
     if status in (401, 403):
@@ -189,6 +191,13 @@ def translated(url: str, error: ErrorReply, *, has_system: bool = False) -> Quor
         return _busy(url, said)
     kind = Unavailable if status in (408, 409) or status >= 500 else QuorumError
     return kind(f"{url}: the server replied with status {status}: {said}")
+
+
+def is_cache_full(error: BaseException | None) -> bool:
+    """Whether a server's reply, or the one that caused an error, says that the cache of all its requests is full."""
+    if isinstance(error, ErrorReply):
+        return _CACHE_FULL.search(error.text) is not None
+    return error is not None and is_cache_full(error.__cause__)
 
 
 def _busy(url: str, said: str, *, wait_s: float | None = None) -> RateLimited:

@@ -5,21 +5,23 @@ import contextlib
 import difflib
 import re
 from collections.abc import Awaitable, Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
-from urllib.parse import urlsplit
+from urllib.parse import urlencode, urlsplit
 
 from quorum.answers.extract import final_marker
 from quorum.errors import InputError, QuorumError, Unavailable, unknown
 from quorum.models.protocols import ErrorReply
 from quorum.models.remote.connection import Connection
-from quorum.models.remote.dialects import OLLAMA_GREETING, OLLAMA_OWNER
 from quorum.models.remote.errors import InvalidReply, invalid_reply, translated
+from quorum.models.remote.ollama.requests import REPEAT_PENALTY
 
 USUAL_URL = "Most URLs end in /v1, such as http://127.0.0.1:8000/v1."
 MAX_SUGGESTED = 8  # names of models in an error
 LLAMA_CPP, LM_STUDIO, VLLM, SGLANG = "llamacpp", "organization_owner", "vllm", "sglang"  # `owned_by` of their models
 OLLAMA = "ollama"
+OLLAMA_GREETING = "Ollama is running"  # what its root says
+OLLAMA_OWNER = "library"  # of the models that come from Ollama
 NUM_CONNECTIONS = 16
 MANY_CONNECTIONS = 512  # vLLM and SGLang run hundreds of requests at once, and queue the rest
 OLLAMA_SLOTS, LM_STUDIO_SLOTS = 1, 4  # their defaults; their lists of models do not say
@@ -57,14 +59,20 @@ class ServerKind:
         num_connections: the number of samples at a time that keeps it busy.
         num_slots: how many samples it writes at once; None if hundreds, or if that is unknown.
         max_choices: how many samples may share a request; see `StreamReader`.
-        takes_raw: it is known to pass a plain prompt to the model unchanged.
+        is_direct: it is known to run the model itself, so it takes a plain prompt unchanged and caches no replies.
+        penalty_field: see `Dialect`.
+        details: what Ollama says about the model.
+        context: the most tokens of a request, if llama.cpp says.
     """
 
     name: str | None = None
     num_connections: int = NUM_CONNECTIONS
     num_slots: int | None = None
     max_choices: int = 1
-    takes_raw: bool = False
+    is_direct: bool = False
+    penalty_field: str | None = None
+    details: Mapping[str, Any] = field(default_factory=dict)
+    context: int | None = None
 
 
 class Identity:
@@ -111,15 +119,14 @@ class Identity:
                 raise
         if LLAMA_CPP in owners:
             await self.check_model()
-            num_slots = await self._num_slots()
-            return ServerKind(LLAMA_CPP, num_slots or NUM_CONNECTIONS, num_slots, num_slots or 1, takes_raw=True)
+            return await self._llama_cpp()
         for name in (VLLM, SGLANG):
             if name in owners:
-                return ServerKind(name, MANY_CONNECTIONS, takes_raw=True)
+                return ServerKind(name, MANY_CONNECTIONS, is_direct=True, penalty_field="repetition_penalty")
         if self._url.startswith("https:"):  # a hosted service
             return ServerKind(OLLAMA if OLLAMA_OWNER in owners else None)
         if OLLAMA_GREETING in str(await self._optional("/")):
-            return ServerKind(OLLAMA, num_slots=OLLAMA_SLOTS, takes_raw=True)
+            return await self._ollama()
         return ServerKind(LM_STUDIO, num_slots=LM_STUDIO_SLOTS) if LM_STUDIO in owners else ServerKind()
 
     async def check_model(self) -> None:
@@ -147,23 +154,40 @@ class Identity:
             "chat_template_kwargs": template_kwargs,
             "return_token_strs": True,
         }
-        reply = await self._optional("/tokenize", body)
-        tokens = reply.get("token_strs") if isinstance(reply, dict) else None
+        tokens = (await self._optional_object("/tokenize", body)).get("token_strs")
         return final_marker("".join(tokens or ()).replace("Ċ", "\n")) == "opens"  # the tokenizer's line break
 
     async def tokens_per_s(self, num_tokens: int) -> float | None:
         """How fast llama.cpp writes one text, by its own clock, which leaves out the wait for a slot."""
         body = {"model": await self.model(), "prompt": "1, 2, 3,", "n_predict": num_tokens, "ignore_eos": True}
-        reply = await self._optional("/completion", body)
-        timings = reply.get("timings") if isinstance(reply, dict) else None
-        speed = timings.get("predicted_per_second") if isinstance(timings, dict) else None
+        timings = (await self._optional_object("/completion", body)).get("timings") or {}
+        speed = timings.get("predicted_per_second")
         return speed if isinstance(speed, int | float) else None
 
-    async def _num_slots(self) -> int | None:
-        """How many samples llama.cpp draws at once."""
-        props = await self._optional("/props")
-        num_slots = props.get("total_slots") if isinstance(props, dict) else None
-        return num_slots if isinstance(num_slots, int) and num_slots > 0 else None
+    async def _llama_cpp(self) -> ServerKind:
+        props = await self._optional_object("/props")
+        if props.get("role") == "router":  # which starts a server for each model
+            props = await self._optional_object(f"/props?{urlencode({'model': await self.model()})}")
+        num_slots = _count(props.get("total_slots"))
+        return ServerKind(
+            LLAMA_CPP,
+            num_connections=num_slots or NUM_CONNECTIONS,
+            num_slots=num_slots,
+            max_choices=num_slots or 1,
+            is_direct=True,
+            penalty_field=REPEAT_PENALTY,
+            context=_count((props.get("default_generation_settings") or {}).get("n_ctx")),
+        )
+
+    async def _ollama(self) -> ServerKind:
+        details = await self._optional_object("/api/show", {"model": await self.model()})
+        if details.get("remote_host"):  # it passes the requests on to its cloud
+            return ServerKind(OLLAMA)
+        return ServerKind(OLLAMA, num_slots=OLLAMA_SLOTS, is_direct=True, penalty_field=REPEAT_PENALTY, details=details)
+
+    async def _optional_object(self, path: str, body: Mapping[str, Any] | None = None) -> dict[str, Any]:
+        reply = await self._optional(path, body)
+        return reply if isinstance(reply, dict) else {}
 
     async def _optional(self, path: str, body: Mapping[str, Any] | None = None) -> Any:
         """The reply of an endpoint that only some servers have; None without it."""
@@ -189,6 +213,10 @@ class Identity:
         if not isinstance(models, list) or not all(isinstance(model, dict) and "id" in model for model in models):
             raise invalid_reply(self._url, "a list of models", reply)
         return {str(model["id"]): model for model in models}
+
+
+def _count(value: object) -> int | None:
+    return value if isinstance(value, int) and value > 0 else None
 
 
 def _is_without_list(error: Unavailable) -> bool:

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import json
 import re
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -9,16 +10,9 @@ from dataclasses import replace
 from typing import Any
 
 from quorum.errors import InputError, QuorumError, Unavailable
-from quorum.models.protocols import ErrorReply, Request, SamplingParams
+from quorum.models.protocols import MAX_CHAT_TOKENS, ErrorReply, Request, SamplingParams
 from quorum.models.remote.connection import Connection, json_or_text
-from quorum.models.remote.dialects import (
-    OTHER_NAMES,
-    TOP_LOGPROBS,
-    Dialect,
-    from_ollama,
-    needs_openai_api,
-    ollama_request,
-)
+from quorum.models.remote.dialects import OTHER_NAMES, TOP_LOGPROBS, Dialect
 from quorum.models.remote.errors import (
     NO_RAW_PROMPT,
     NO_SUCH_ENDPOINT,
@@ -29,6 +23,9 @@ from quorum.models.remote.errors import (
     translated_errors,
 )
 from quorum.models.remote.identity import LLAMA_CPP, OLLAMA, USUAL_URL, Identity, Once, ServerKind, base_url
+from quorum.models.remote.ollama.context import OllamaContext
+from quorum.models.remote.ollama.replies import ForwardedReply, from_ollama
+from quorum.models.remote.ollama.requests import CHAT, forwarded_request, ollama_request
 from quorum.models.remote.reading import NO_FINISH, StreamReader
 from quorum.models.remote.replies import Reply, TokenLogprob, finish_reason_of, is_aborted, read_reply
 from quorum.models.remote.stream import DONE, ReplyStream, events_of, is_stream
@@ -42,6 +39,11 @@ EASY_QUESTION = "Tom has 2 apples and buys 3 more. How many apples does he have?
 NUM_TRIAL_TOKENS = 512  # a model that needs more for that question reasons
 SLOW_TOKENS_PER_S = 40.0  # of one sample. Batches triple that at best on a laptop, so 32 samples take over a minute
 HEALTH_TIMEOUT_S = 5.0
+CONTEXT_SLACK = 16  # servers stop a few tokens before the end of their context
+LONGER_CONTEXT = {
+    LLAMA_CPP: "start llama.cpp with a larger --ctx-size",
+    OLLAMA: "start Ollama with a larger OLLAMA_CONTEXT_LENGTH, or raise `num_ctx` where it is set",
+}
 UNIDENTIFIED = ServerKind(num_connections=1)
 _BY_VALUE = frozenset(("temperature", "top_p", "top_k", "min_p", "presence_penalty"))  # may be refused for a value
 _NO_MODEL = re.compile(r"not a valid model|model .*(not exist|not found)", re.IGNORECASE)
@@ -78,12 +80,13 @@ class ModelServer:
         self._reader = StreamReader(self._connection)
         self._num_connections = num_connections
         self._kind = UNIDENTIFIED
+        self._ollama_context: OllamaContext | None = None
         self._sampling = Dialect(chat=chat is not False, may_switch=chat is None)
         # Label requests start with plain text: evaluators are trained on it, and only this endpoint echoes prompts.
         self._scoring = Dialect(chat=chat is True, may_switch=chat is None)
         self._refused: dict[str, float] = {}  # the last value that the server has refused, for fields in _BY_VALUE
         self._announced: frozenset[str] = frozenset()
-        self._identified: Once[ServerKind] = Once()
+        self._identified: Once[None] = Once()
         self._probed: Once[bool] = Once()
         self._tried: Once[bool] = Once()
         self._reasons = False
@@ -119,8 +122,17 @@ class ModelServer:
     async def identify(self) -> None:
         """Find out the kind of server, before any other request; see `Identity.kind`."""
         if self._kind is UNIDENTIFIED:
-            self._kind = await self._identified.get(self._identity.kind)
-            self._reader.max_choices = self._kind.max_choices
+            await self._identified.get(self._identify)
+
+    async def _identify(self) -> None:
+        kind = await self._identity.kind()
+        if kind.name == OLLAMA and kind.is_direct:
+            root, model = self._identity.root, await self.model()
+            self._ollama_context = OllamaContext(self._connection, root, model, kind.details)
+        self._kind = kind
+        self._sampling = replace(self._sampling, penalty_field=kind.penalty_field, may_cache=not kind.is_direct)
+        self._reader.max_choices = kind.max_choices
+        self._reader.has_queue = kind.num_slots is not None and self.num_connections > kind.num_slots
 
     async def is_up(self) -> bool:
         """Whether the server is reachable and has loaded its model. This costs no tokens."""
@@ -180,7 +192,7 @@ class ModelServer:
             RequestRejected: the server rejects this request, for example because the prompt is too long.
             QuorumError: the server does not answer, or it rejects all requests.
         """
-        if request.is_raw and not self._kind.takes_raw:
+        if request.is_raw and not self._kind.is_direct:
             raise RequestRejected(f"{self.url}: {NO_RAW_PROMPT}")
         limit = await self.token_limit(params)
         try:
@@ -228,6 +240,28 @@ class ModelServer:
         url, body = f"{self.url}/chat/completions", {**body, "model": await self.model()}
         if "max_tokens" in body and "max_tokens" in self._sampling.renamed:
             body.setdefault(OTHER_NAMES["max_tokens"], body.pop("max_tokens"))
+        request = forwarded_request(body) if self._kind.name == OLLAMA else None
+        if request is None:
+            await self._forward(url, body, on_event)
+        else:
+            await self._forward_to_ollama(request, ForwardedReply(body), on_event)
+
+    async def _forward_to_ollama(
+        self, request: dict[str, Any], reply: ForwardedReply, on_event: Callable[[dict[str, Any]], None]
+    ) -> None:
+        def translate(event: dict[str, Any]) -> None:
+            for translated in reply.chunks(event) if request["stream"] else [reply.whole(event)]:
+                on_event(translated)
+
+        try:
+            if self._ollama_context is not None:
+                usual_tokens = None if self._reasons else MAX_CHAT_TOKENS
+                request = await self._ollama_context.fitted(request, usual_tokens=usual_tokens)
+            await self._forward(self._identity.root + CHAT, request, translate)
+        except ErrorReply as error:
+            raise ErrorReply(error.status, json.dumps({"error": {"message": message(error)}}), error.headers) from error
+
+    async def _forward(self, url: str, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]) -> None:
         stream = ReplyStream()
         stream.begin()
         async with self._reader.watched(stream), self._connection.open(url, body) as response:
@@ -277,7 +311,17 @@ class ModelServer:
                 else:
                     self._reader.thinks_in_silence |= reply.hides_reasoning
                     await self._announce(dialect)
-                    return reply, dialect
+                    return replace(reply, context_end=await self._context_end(reply, limit)), dialect
+
+    async def _context_end(self, reply: Reply, limit: int | None) -> str | None:
+        """See `Reply`. Servers give the same finish reason as for `max_tokens`, which the user would raise in vain."""
+        if reply.finish_reason != "length" or (limit is not None and reply.num_tokens >= limit):
+            return None
+        context = self._kind.context if self._ollama_context is None else await self._ollama_context.length()
+        if context is None or reply.num_prompt_tokens + reply.num_tokens < context - CONTEXT_SLACK:
+            return None
+        advice = LONGER_CONTEXT[str(self._kind.name)]
+        return f"the end of the server's context, {context:,} tokens. If the model can take more, {advice}"
 
     async def _score(self, make_body: Callable[[Dialect], dict[str, Any]]) -> Reply:
         """Send a request for log-probabilities."""
@@ -358,9 +402,10 @@ class ModelServer:
         """
         url, request = self.url + path, {"model": await self.model(), **body}
         is_ollama = self._kind.name == OLLAMA
-        if is_ollama and not needs_openai_api(request):
-            path, request = ollama_request(request)
-            url = self._identity.root + path
+        if is_ollama and (own := ollama_request(request)) is not None:
+            url, request = self._identity.root + own[0], own[1]
+            if self._ollama_context is not None:
+                request = await self._ollama_context.fitted(request)
         whole = await (self._reader.read(url, request, stream) if stream else self._connection.json(url, request))
         if (failure := error_within(self.url, whole)) is not None:
             raise failure

@@ -40,5 +40,7 @@ def _is_one_text(completions: Sequence[Completion]) -> bool:
     if len(completions) < MIN_SAME_SAMPLES or len({(one.reasoning, one.text) for one in completions}) > 1:
         return False
     first = completions[0]
-    is_likely = first.mean_token_prob is not None and first.mean_token_prob**first.num_tokens > MIN_LIKELY_PROB
+    is_likely = first.is_fresh
+    if first.mean_token_prob is not None:
+        is_likely = first.mean_token_prob**first.num_tokens > MIN_LIKELY_PROB
     return not is_likely and len(first.text) + len(first.reasoning or "") >= MIN_SAME_CHARACTERS

@@ -1,7 +1,7 @@
 """Give each request a connection to one of a model's servers, and try again if it fails.
 
-A server that fails is avoided for a while, or until it sends text again. Rate limits slow the requests down. Everything
-here runs in the event loop.
+A server that fails is avoided for a while, or until it sends text again. Rate limits and a full cache slow the requests
+down. Everything here runs in the event loop.
 """
 
 import asyncio
@@ -16,9 +16,10 @@ from typing import TypeVar
 from quorum.errors import InputError, Unavailable
 from quorum.models.caller import CALLER
 from quorum.models.remote.connection import pause_s
-from quorum.models.remote.errors import RateLimited, RequestFailed, RequestRejected
+from quorum.models.remote.errors import RateLimited, RequestFailed, RequestRejected, is_cache_full
 from quorum.models.remote.model_server import ModelServer
 from quorum.models.remote.pace import Pace
+from quorum.models.remote.shared_cache import SharedCache
 
 Result = TypeVar("Result")
 
@@ -32,12 +33,13 @@ class Member:
 
     server: ModelServer
     pace: Pace
+    cache: SharedCache
     num_open: int = 0
     failed_s: float = -math.inf
 
     @property
     def has_room(self) -> bool:
-        return self.num_open + 1 <= min(self.server.num_connections, self.pace.max_open)
+        return self.num_open + 1 <= min(self.server.num_connections, self.pace.max_open, self.cache.max_open)
 
     @property
     def is_avoided(self) -> bool:
@@ -61,7 +63,7 @@ class ServerPool:
     Args:
         servers: at least one.
         max_retries: number of retries per request after timeouts, broken connections, status 5xx and invalid replies.
-            Rate limits do not count, unless there are no retries.
+            Rate limits and a cache that other requests have filled do not count, unless there are no retries.
 
     Raises:
         InputError: two servers have the same URL.
@@ -73,7 +75,7 @@ class ServerPool:
             raise InputError(f"the URLs must differ; got {', '.join(urls)}. Name each server once.")
         self.url = ",".join(urls)
         self.servers = tuple(servers)
-        self._members = [Member(server, Pace(server.url)) for server in servers]
+        self._members = [Member(server, Pace(server.url), SharedCache(server.url)) for server in servers]
         self._num_attempts = max(max_retries + 1, len(servers))
         self._waiting: dict[object, deque[Waiter]] = {}  # by caller
         self._num_open: Counter[object] = Counter()
@@ -119,7 +121,12 @@ class ServerPool:
                     if not may_retry or num_attempts == 1:
                         raise
                     continue
-                except Unavailable as error:
+                except (Unavailable, RequestRejected) as error:
+                    was_crowded = is_cache_full(error) and member.cache.overflowed(begun_s, num_open=member.num_open)
+                    if was_crowded and num_attempts > 1:
+                        continue
+                    if isinstance(error, RequestRejected):
+                        raise
                     failed.append(member)
                     member.failed_s = time.monotonic()
                     first_failed_s = min(first_failed_s, member.failed_s)
@@ -129,6 +136,7 @@ class ServerPool:
                         raise
                 else:
                     member.pace.answered()
+                    member.cache.answered()
                     return result
             # If the servers answer others, the failure has to do with this request, and waiting does not help.
             if not self._answered_since(begun_s) and all(member.is_avoided for member in self._members):

@@ -11,8 +11,8 @@ from typing import Any
 from quorum.errors import QuorumError, Unavailable
 from quorum.models.protocols import ErrorReply
 from quorum.models.remote.connection import Connection, json_or_text
-from quorum.models.remote.dialects import from_ollama
-from quorum.models.remote.errors import invalid_reply
+from quorum.models.remote.errors import invalid_reply, is_cache_full
+from quorum.models.remote.ollama.replies import from_ollama
 from quorum.models.remote.stream import DONE, ReplyStream, events_of, is_stream
 
 STALL_S = 60.0
@@ -29,6 +29,7 @@ class SharedRequest:
     Attributes:
         body: the request for the first.
         finished: for each, whether it has arrived; False if it must be asked for alone.
+        overflow: the server's error, if its cache was full. Asking for each alone would fill it again.
     """
 
     url: str
@@ -36,6 +37,7 @@ class SharedRequest:
     streams: list[ReplyStream] = field(default_factory=list)
     finished: list[asyncio.Future[bool]] = field(default_factory=list)
     task: asyncio.Task[None] | None = None
+    overflow: ErrorReply | None = None
 
     def is_continued_by(self, url: str, body: Mapping[str, Any]) -> bool:
         return (url, body) == (self.url, {**self.body, "seed": self.body["seed"] + len(self.streams)})
@@ -52,6 +54,7 @@ class StreamReader:
         max_choices: the most samples in one request. llama.cpp reads the prompt once for all choices, gives choice i
             the seed plus i, and sends each choice's usage right after its end. Source: `server_task::add_child` in
             `tools/server/server-task.h` of ggml-org/llama.cpp.
+        has_queue: the server gets more requests than it has slots, and starts them in any order.
         thinks_in_silence: the model may reason without sending anything.
         heard_s: when the last event arrived.
     """
@@ -59,7 +62,7 @@ class StreamReader:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self.max_choices = 1
-        self.thinks_in_silence = False
+        self.has_queue = self.thinks_in_silence = False
         self.heard_s = -math.inf
         self._max_pause_s = 0.0
         self._newest_finished_s = -math.inf  # when the newest request that has finished was sent
@@ -93,7 +96,8 @@ class StreamReader:
 
         Before its first text, a request may be waiting in the server's queue, unless a later one has finished.
         """
-        if not stream.num_characters and (self.thinks_in_silence or self._newest_finished_s < stream.begun_s):
+        may_wait = self.has_queue or self._newest_finished_s < stream.begun_s
+        if not stream.num_characters and (self.thinks_in_silence or may_wait):
             return self._connection.timeout_s
         limit_s = max(SILENT_THINKING_S if self.thinks_in_silence else STALL_S, PAUSE_FACTOR * self._max_pause_s)
         return min(limit_s * math.pow(2, min(stream.num_attempts - 1, 30)), self._connection.timeout_s)
@@ -108,7 +112,9 @@ class StreamReader:
 
         def look() -> None:
             nonlocal timer
-            if time.monotonic() - stream.heard_s > self.silence_limit_s(stream):
+            is_queued = self.has_queue and not stream.num_characters  # for as long as the server writes other texts
+            heard_s = max(stream.heard_s, self.heard_s) if is_queued else stream.heard_s
+            if time.monotonic() - heard_s > self.silence_limit_s(stream):
                 timeout.reschedule(loop.time())
             else:
                 timer = loop.call_later(period_s, look)
@@ -194,6 +200,8 @@ class StreamReader:
             if shared.task is not None and all(one.done() for one in shared.finished):
                 shared.task.cancel()
                 self._stop_gathering(shared)
+        if not has_arrived and shared.overflow is not None:
+            raise ErrorReply(shared.overflow.status, shared.overflow.text)
         if not has_arrived and len(shared.streams) > 1:
             stream.begin()
         return has_arrived
@@ -210,6 +218,8 @@ class StreamReader:
         except ErrorReply as error:
             if "one completion choice" in error.text:  # older releases
                 self.max_choices = 1
+            if is_cache_full(error):
+                shared.overflow = error
         except QuorumError:
             pass  # each sample tries again alone, and reports its own error
         finally:

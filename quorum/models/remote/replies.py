@@ -37,6 +37,7 @@ class Reply:
         tokens: tokens with log-probabilities; empty if the server returns none. Of a stream, only the last ones.
         logprobs: of all tokens.
         message: of a chat, as the server sent it.
+        context_end: `Completion.limit` for a text that ended with the server's context.
     """
 
     text: str
@@ -49,6 +50,7 @@ class Reply:
     logprobs: Sequence[float] = ()
     tool_calls: tuple[ToolCall, ...] = ()
     message: Mapping[str, Any] | None = None
+    context_end: str | None = None
 
     @property
     def hides_reasoning(self) -> bool:
@@ -85,7 +87,7 @@ def read_reply(
         [len(token.text) for token in tokens],
     )
     if reasoning and num_reasoning_tokens is None:
-        num_reasoning_tokens = _num_before(text, lengths) if text else num_tokens
+        num_reasoning_tokens = num_before(text, lengths) if text else num_tokens
     return Reply(
         text=text,
         reasoning=reasoning,
@@ -155,7 +157,7 @@ def _tokens(logprobs: dict[str, Any]) -> list[TokenLogprob]:
     ]
 
 
-def _num_before(text: str, lengths: Sequence[int]) -> int | None:
+def num_before(text: str, lengths: Sequence[int]) -> int | None:
     """The number of tokens before `text`, which tokens of these lengths end with; None without tokens."""
     num_characters, number = len(text), len(lengths)
     while number and num_characters > 0:

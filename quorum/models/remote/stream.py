@@ -18,7 +18,7 @@ from quorum.errors import Unavailable
 from quorum.models.protocols import ErrorReply
 from quorum.models.remote.api_keys import without_secrets
 from quorum.models.remote.errors import invalid_reply
-from quorum.models.remote.replies import Reply, content_of, read_reply
+from quorum.models.remote.replies import Reply, content_of, num_before, read_reply
 
 CHARACTERS_PER_TOKEN = 3.0  # of mathematics, until a server has counted some
 NUM_LAST_TOKENS = 16  # enough for the last line of a verdict
@@ -113,6 +113,7 @@ class ReplyStream:
         self._text, self._reasoning = bytearray(), bytearray()
         self._reasoning_field = "reasoning"
         self._logprobs, self._token_lengths = array("d"), array("I")
+        self._piece_lengths = array("I")
         self._last_tokens: deque[Any] = deque(maxlen=NUM_LAST_TOKENS)
         self._tool_calls: dict[object, dict[str, Any]] = {}
         self._details: list[dict[str, Any]] = []
@@ -138,6 +139,15 @@ class ReplyStream:
         """Tokens that came with a log-probability."""
         return len(self._logprobs)
 
+    @property
+    def num_pieces(self) -> int:
+        """Events with text or reasoning. Most servers send one for each token."""
+        return len(self._piece_lengths)
+
+    def share_before(self, text: str) -> float:
+        """The share of the pieces that came before the text that the stream ends with."""
+        return (num_before(text, self._piece_lengths) or 0) / max(self.num_pieces, 1)
+
     def add(self, choice: Mapping[str, Any], now_s: float) -> None:
         """Add the choice of one event. Raises AttributeError, LookupError or TypeError if it has another form."""
         if self.num_characters:
@@ -153,6 +163,7 @@ class ReplyStream:
             self._text += text.encode(errors=_SURROGATES)
         if piece := thought + text:
             self.num_characters += len(piece)
+            self._piece_lengths.append(len(piece))
             if self._on_text is not None:
                 self._on_text(piece)
         if delta and delta.get("tool_calls"):
@@ -232,6 +243,7 @@ class TokenEstimates:
     num_tokens: int = 0
     num_characters: int = 0
     num_logprobs: int = 0
+    num_pieces: int = 0
     seconds: float = 0.0
     hides_reasoning: bool = False
 
@@ -247,14 +259,17 @@ class TokenEstimates:
             self.num_tokens += reply.num_tokens
             self.num_characters += stream.num_characters
             self.num_logprobs += stream.num_logprobs
+            self.num_pieces += stream.num_pieces
             self.seconds += stream.elapsed_s
             self.hides_reasoning |= reply.hides_reasoning
 
     def estimate(self, stream: ReplyStream) -> int:
-        """By the time if the server hides the reasoning, else by the log-probabilities, else by the characters."""
+        """By the time if the server hides the reasoning, else by what has counted tokens so far, else by characters."""
         if self.hides_reasoning and self.seconds:
             return round(stream.elapsed_s * self.num_tokens / self.seconds)
         if stream.num_logprobs and self.num_logprobs >= 0.9 * self.num_tokens:
             return stream.num_logprobs
+        if self.num_tokens and 0.9 <= self.num_pieces / self.num_tokens <= 1:
+            return stream.num_pieces
         per_token = self.num_characters / self.num_tokens if self.num_tokens else CHARACTERS_PER_TOKEN
         return round(stream.num_characters / per_token)

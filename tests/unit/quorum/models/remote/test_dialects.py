@@ -8,9 +8,13 @@ from typing import Any
 import pytest
 
 from quorum.models import Request, SamplingParams
+from quorum.models.openai_engine import OpenAIEngine
 from quorum.models.protocols import ErrorReply
-from quorum.models.remote.dialects import Dialect, from_ollama, ollama_request
+from quorum.models.remote.dialects import Dialect
+from quorum.models.remote.ollama.replies import from_ollama
+from quorum.models.remote.ollama.requests import ollama_request
 from quorum.models.remote.replies import read_reply
+from tests.streaming_server import StreamingServer
 
 ERRORS: list[dict[str, Any]] = json.loads(
     (Path(__file__).parents[4] / "golden" / "servers" / "errors.json").read_text()
@@ -49,6 +53,31 @@ def test_mistral_gets_the_seed_under_its_own_name_and_others_get_none() -> None:
 
 def test_an_error_that_names_no_field_has_another_cause() -> None:
     assert CHAT.corrected(error_of(400, {"error": {"message": "Image input is not supported."}})) is None
+
+
+@pytest.mark.parametrize(
+    ("owner", "field"),
+    [("vllm", "repetition_penalty"), ("sglang", "repetition_penalty"), ("llamacpp", "repeat_penalty")],
+)
+def test_known_servers_get_no_penalty_and_only_the_log_probabilities_that_are_read(owner: str, field: str) -> None:
+    with StreamingServer(owner=owner).running() as server:
+        engine = OpenAIEngine(server.url)
+        list(engine.sample([REQUEST], ALL))
+        list(engine.sample([REQUEST], replace(ALL, num_alternatives=0, extra_body={field: 1.2})))
+    assert [(body[field], "logprobs" in body) for body in server.bodies] == [(1.0, True), (1.2, False)]
+
+
+def test_other_servers_get_no_unknown_field_and_are_checked_for_a_cache() -> None:
+    with StreamingServer(owner="openai").running() as server:
+        list(OpenAIEngine(server.url).sample([REQUEST], replace(ALL, num_alternatives=0)))
+    (body,) = server.bodies
+    assert body["logprobs"]
+    assert not {"repetition_penalty", "repeat_penalty"} & body.keys()
+
+
+def test_a_gateway_may_refuse_the_repetition_penalty() -> None:
+    error = error_of(400, {"error": {"message": "Unrecognized request argument supplied: repetition_penalty"}})
+    assert replace(CHAT, penalty_field="repetition_penalty").corrected(error) == CHAT
 
 
 class TestOllama:

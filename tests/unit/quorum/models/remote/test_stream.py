@@ -35,7 +35,7 @@ def engine_for(answer, *, root="", **options):
         def do_POST(self):
             body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
             with contextlib.suppress(ConnectionError):
-                self.reply(*((404, JSON, "{}") if self.path == "/tokenize" else answer(body, self)))
+                self.reply(*((404, JSON, "{}") if self.path in ("/tokenize", "/api/show") else answer(body, self)))
 
         def reply(self, status, kind, content):
             self.send_response(status)
@@ -157,9 +157,10 @@ def test_cancelling_closes_a_request_that_has_no_reply_yet():
 
 
 class Arrived(ReplyStream):
-    elapsed_s = num_logprobs = 0
+    elapsed_s = num_logprobs = num_pieces = 0
 
-    def __init__(self, num_characters, num_logprobs, elapsed_s):
+    def __init__(self, num_characters, num_logprobs, elapsed_s, num_pieces=1):
+        self.num_pieces = num_pieces
         self.num_characters, self.num_logprobs, self.elapsed_s = num_characters, num_logprobs, elapsed_s
 
 
@@ -170,6 +171,13 @@ def test_cancelled_tokens_are_estimated_from_finished_samples(num_logprobs, num_
     estimates = TokenEstimates()
     estimates.add(Arrived(400, num_logprobs, 2.0), Reply("text", "", "stop", 100, 5, num_hidden, ()))
     assert estimates.estimate(Arrived(80, 17, 5.0)) == expected
+
+
+@pytest.mark.parametrize(("num_pieces", "expected"), [(98, 13), (30, 80 / 4)])
+def test_pieces_count_as_tokens_where_each_has_been_one(num_pieces, expected):
+    estimates = TokenEstimates()
+    estimates.add(Arrived(400, 0, 2.0, num_pieces), Reply("text", "", "stop", 100, 5, None, ()))
+    assert estimates.estimate(Arrived(80, 0, 5.0, 13)) == expected
 
 
 def whole(message, finish_reason="stop", **usage):
