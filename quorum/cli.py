@@ -54,7 +54,7 @@ EXAMPLES = """examples:
   quorum report samples.jsonl -o report
   quorum solve --generator local "What is 17 times 23?"
 
-Run `quorum COMMAND --help` for the options of a command.
+Run `quorum COMMAND --help` for the common options of a command.
 """
 
 
@@ -216,7 +216,8 @@ def _dispatch(arguments: list[str]) -> int:
             module.add_arguments(subparser)
             arrange(subparser, name)
             if hasattr(module, "EXAMPLES"):
-                subparser.epilog = "\n  ".join(["examples:", *module.EXAMPLES])
+                examples = "\n  ".join(["examples:", *module.EXAMPLES])
+                subparser.epilog = f"{subparser.epilog}\n\n{examples}" if subparser.epilog else examples
             subparser.set_defaults(run=module.run)
     args = parser.parse_args(arguments)
     if command is None:

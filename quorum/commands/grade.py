@@ -50,9 +50,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=positive,
         default=SECONDS,
         metavar="S",
-        help=f"processor time for each program (default: {SECONDS})",
+        help=f"with --tests: processor time for each program (default: {SECONDS})",
     )
-    programs.add_argument("--overwrite", action="store_true", help="start over (default: resume an interrupted run)")
+    programs.add_argument(
+        "--overwrite", action="store_true", help="with --tests: start over (default: resume an interrupted run)"
+    )
     add_grade_arguments(parser)
     add_judge_argument(parser)
 

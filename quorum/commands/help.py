@@ -1,56 +1,69 @@
-"""The layout of a command's `--help`: its few common options first, then the others in groups."""
+"""What a command's `--help` shows: its common options, and a line that points to the others."""
 
 import argparse
 
-# Of a command; any other starts with those that it has of USUAL.
+REFERENCE = "docs/commands.md"  # describes every option
+
+# The options that a command shows, and what its others are for. A command that is not listed has few, and shows all.
 COMMON = {
-    "solve": "--generator --evaluator --n --input --output --json",
-    "serve": "--generator --evaluator --config --port",
-    "sample": "--generator --n --output --limit",
-    "report": "--output --json --field",
-    "compare": "--output --json --strategy",
-    "plan": "--output --target --price",
-    "rerank": "--output --evaluator --strategy",
-    "data": "--output --split --limit",
-}
-USUAL = "--output --to --model --evaluator --config --set --dry-run --rows --json"
-# Where the options go that a command has put into no group.
-GROUPS = {
-    "choosing": "--strategy --k --top-n --max-risk --scoring --recalculate --weights",
-    "problems": "--limit --min-samples --skip-unlabelled --intersection",
-    "large jobs": "--workers --backend --overwrite --quiet --batch",
+    "solve": (
+        "--generator --evaluator --n --max-tokens --input --output --json",
+        "prompts, sampling, methods and strategies",
+    ),
+    "serve": (
+        "--generator --evaluator --n --config --set --host --port",
+        "prompts, sampling, methods, strategies and API keys",
+    ),
+    "sample": (
+        "--generator --n --output --limit --temperature --max-tokens --workers --overwrite",
+        "prompts, sampling, methods and large jobs",
+    ),
+    "score": ("--evaluator --output --limit --workers --overwrite", "reading files, devices and large jobs"),
+    "rerank": (
+        "--output --evaluator --strategy --score --score-transform --recalculate --field",
+        "strategies, reading files and grading",
+    ),
+    "report": (
+        "--output --json --field --references --tolerance --score --score-transform --limit",
+        "reading files, grading and strategies",
+    ),
+    "compare": ("--output --json --n --strategy --intersection --field", "reading files, grading and strategies"),
+    "plan": ("--output --target --budget --price --json", "prices, speeds, plans to try, reading files and grading"),
+    "grade": ("--output --field --references --tolerance --judge --tests", "reading files and grading"),
+    "import": ("--output --from --field --score-transform --skip-bad-rows", "nested records and scores"),
+    "export": ("--output --to --per-problem --pick --template", "prompts, reading files and grading"),
+    "data": ("--output --split --limit --input --field --exclude", "generated problems, the hub and manifests"),
+    "calibrate": ("--evaluator --method --risk --limit", "devices, strategies, reading files and grading"),
+    "train reranker": ("--output --scores --score --score-transform --field --limit", "reading files and grading"),
 }
 
 
 def arrange(parser: argparse.ArgumentParser, command: str) -> None:
-    """Regroup the options of a command and of its subcommands. This changes only the help."""
-    groups = {group.title: group for group in parser._action_groups}
-    ungrouped, common = parser._optionals, parser.add_argument_group("common options")
-    for option in COMMON.get(command, USUAL).split():
-        _move(parser, option, common)
-    for title, options in GROUPS.items():
-        for option in options.split():
-            if parser._option_string_actions.get(option) in ungrouped._group_actions:
-                groups[title] = groups.get(title) or parser.add_argument_group(title)
-                _move(parser, option, groups[title])
-    ungrouped.title = "other options"
-    parser._action_groups.sort(key=lambda group: (group is not parser._positionals, group is not common))
-    parser._action_groups.sort(key=lambda group: group is ungrouped)
+    """Shorten the help of a command and of its subcommands. Every option works as before."""
     for action in parser._actions:
         if isinstance(action, argparse._SubParsersAction):
             for name, subparser in action.choices.items():
                 arrange(subparser, f"{command} {name}")
             return
+    options = [action for action in parser._actions if _is_documented_option(action)]
+    parser._action_groups = [parser._positionals]
+    if command in COMMON:
+        flags, topics = COMMON[command]
+        shown = [parser._option_string_actions[flag] for flag in flags.split()]
+        parser.add_argument_group("common options")._group_actions = shown
+        parser.epilog = f"{REFERENCE} has {len(options) - len(shown)} more options, for {topics}."
+    else:
+        parser.add_argument_group("options")._group_actions = options
+    needed = [action for action in parser._actions if action.required or not action.option_strings]
     usage = parser._get_formatter()
-    usage.add_usage(
-        None, [action for action in parser._actions if action.required or not action.option_strings], [], ""
-    )
+    usage.add_usage(None, needed, [], "")
     parser.usage = f"{usage.format_help().strip().replace('%', '%%')} [options]"
 
 
-def _move(parser: argparse.ArgumentParser, option: str, target: argparse._ArgumentGroup) -> None:
-    action = parser._option_string_actions.get(option)
-    for group in parser._action_groups:
-        if action in group._group_actions and group is not target:
-            group._group_actions.remove(action)
-            target._group_actions.append(action)
+def reword(parser: argparse.ArgumentParser, flag: str, text: str) -> None:
+    """Replace the help of an option that other commands have too, where it means something else."""
+    parser._option_string_actions[flag].help = text
+
+
+def _is_documented_option(action: argparse.Action) -> bool:
+    return bool(action.option_strings) and action.dest != "help" and action.help != argparse.SUPPRESS

@@ -48,15 +48,28 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     group.add_argument("--no-reranker", action="store_true", help="do not try a reranker that learns from the samples")
     models = parser.add_argument_group("models for serve.yaml")
     models.add_argument(
-        "--generator", metavar="MODEL", help="that wrote the samples (default: as `quorum sample` recorded)"
+        "--generator",
+        metavar="MODEL",
+        help="model that wrote the samples, for serve.yaml (default: as `quorum sample` recorded)",
     )
-    models.add_argument("--evaluator", metavar="MODEL", help="that scored them")
-    rates = parser.add_argument_group("prices per million tokens, in any currency, and speeds in tokens per second")
-    rates.add_argument("--price", type=float, metavar="P", help="price of generated tokens")
-    rates.add_argument("--prompt-price", type=float, metavar="P", help="price of prompt tokens, paid for every sample")
-    rates.add_argument("--evaluator-price", type=float, metavar="P", help="price of tokens that the evaluator reads")
-    rates.add_argument("--speed", type=float, metavar="R", help="speed of the generator, over all parallel requests")
-    rates.add_argument("--evaluator-speed", type=float, metavar="R", help="speed of the evaluator; needs --speed")
+    models.add_argument("--evaluator", metavar="MODEL", help="model that scored the samples, for serve.yaml")
+    rates = parser.add_argument_group("prices and speeds")
+    rates.add_argument("--price", type=float, metavar="P", help="price of a million generated tokens, in any currency")
+    rates.add_argument(
+        "--prompt-price",
+        type=float,
+        metavar="P",
+        help="price of a million prompt tokens, which are paid for every sample",
+    )
+    rates.add_argument(
+        "--evaluator-price", type=float, metavar="P", help="price of a million tokens that the evaluator reads"
+    )
+    rates.add_argument(
+        "--speed", type=float, metavar="R", help="tokens per second of the generator, over all parallel requests"
+    )
+    rates.add_argument(
+        "--evaluator-speed", type=float, metavar="R", help="tokens per second of the evaluator; needs --speed"
+    )
     rates.add_argument(
         "--free-scores",
         action="store_true",

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from quorum.api.sample_data import file_facts, read_warnings, sample_files
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, output_file
+from quorum.commands.help import reword
 from quorum.commands.options import (
     add_backend_argument,
     add_choice_arguments,
@@ -42,7 +43,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "-o", "--output", type=output_file, metavar="FILE", help=f"{OUTPUT_HELP} (default: JSON Lines to stdout)"
     )
     add_choice_arguments(parser)
-    add_option(parser, "recalculate")
+    add_option(
+        parser,
+        "recalculate",
+        help="correct slips in arithmetic, so that each sample votes with the answer that follows from its own steps "
+        "(default: off)",
+    )
     parser.add_argument(
         "--weights",
         type=Path,
@@ -57,6 +63,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--seed", type=seed, default=0, help="breaks ties at random (default: 0)")
     add_limit_argument(parser)
     add_grade_arguments(parser)
+    reword(parser, "--workers", "number of processes (default: one per core, or only this one if a model scores)")
     add_backend_argument(parser)
     parser.add_argument("--overwrite", action="store_true", help="start over instead of resuming an interrupted run")
 

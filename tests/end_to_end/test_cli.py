@@ -14,6 +14,8 @@ from pathlib import Path
 import pytest
 
 from quorum.cli import COMMANDS, main
+from quorum.commands.train import TRAINERS
+from tests.command_options import options_of
 from tests.forks import quorum
 from tests.processes import wait_until
 
@@ -27,14 +29,34 @@ def test_help_names_every_command() -> None:
     assert all(re.search(rf"^  {name}\s", done.stdout, re.MULTILINE) for name in COMMANDS)
 
 
-@pytest.mark.parametrize("command", [*(name for name in COMMANDS if name != "train"), "train evaluator"])
-def test_help_starts_with_a_few_common_options(command: str, capsys: pytest.CaptureFixture[str]) -> None:
+def help_of(command: str, capsys: pytest.CaptureFixture[str]) -> str:
     with pytest.raises(SystemExit):
         main([*command.split(), "--help"])
-    sections = [part for part in capsys.readouterr().out.split("\n\n") if "\n  -" in part]
-    assert sections[0].startswith("common options:")
-    assert sections[0].count("\n  -") <= 6
-    assert sections[-1].count("\n  -") <= 8
+    return capsys.readouterr().out
+
+
+LEAVES = [
+    *(name for name in COMMANDS if name != "train"),
+    *(f"train {name}" for name in (*TRAINERS, "probe", "reranker")),
+]
+
+
+@pytest.mark.parametrize("command", LEAVES)
+def test_help_shows_a_few_options_and_counts_the_others(command: str, capsys: pytest.CaptureFixture[str]) -> None:
+    text, options = help_of(command, capsys), options_of(command)
+    shown = set(re.findall(r"^  (?:-\w[^,\n]*, )?(--[\w-]+)", text, re.MULTILINE))
+    hidden = [option for option in options if shown.isdisjoint(option.option_strings)]
+    assert 0 < len(shown) <= 8
+    assert not any(option.required for option in hidden)
+    assert re.findall(r"docs/commands.md has (\d+) more options", text) == ([str(len(hidden))] if hidden else [])
+
+
+@pytest.mark.parametrize("command", LEAVES)
+def test_an_option_names_only_options_of_its_own_command(command: str) -> None:
+    """A whole command, such as `quorum solve --max-risk`, may have others."""
+    options = options_of(command)
+    texts = " ".join(re.sub(r"`quorum [^`]+`", "", option.help or "") for option in options)
+    assert set(re.findall(r"--[a-z][\w-]*", texts)) <= {flag for option in options for flag in option.option_strings}
 
 
 HELP_OF_ALL = """

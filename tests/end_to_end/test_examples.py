@@ -37,6 +37,7 @@ from quorum.errors import InputError
 from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import STRATEGIES
 from quorum.server.settings import ServeSettings
+from tests.command_options import options_of
 from tests.scripted_server import scripted_server
 
 ROOT = Path(__file__).parents[2]
@@ -125,17 +126,14 @@ def test_commands_accept_their_arguments(page: str, monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.parametrize("page", list(PAGES))
-def test_options_in_the_text_exist(page: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_options_in_the_text_exist(page: str) -> None:
     """`quorum score --raw` in a sentence lacks arguments, but has options."""
     for command in set(re.findall(r"`quorum ([^`]+)`", PAGES[page])):
         words = command.split()
         name = words[: 2 if words[0] == "train" and len(words) > 1 else 1]
         if name[0] not in COMMANDS or name[-1].startswith("-"):
             continue
-        with pytest.raises(SystemExit) as ended:
-            main([*name, "--help"])
-        assert ended.value.code == 0, command
-        options = set(re.findall(r"--[a-z][\w-]*", capsys.readouterr().out))
+        options = {"--help", *(flag for option in options_of(" ".join(name)) for flag in option.option_strings)}
         assert {word.partition("=")[0] for word in words if word.startswith("--")} <= options, command
 
 
