@@ -2,6 +2,7 @@
 
 import math
 import re
+import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from typing import Annotated, Literal, get_args
@@ -345,7 +346,9 @@ class ScoreConverter:
         return steps[-1] if self.step_score == "last" else reduced(steps, self.step_score)
 
     def _probability(self, value: float | None) -> float:
-        return math.nan if value is None or math.isnan(value) else self._transform(value)
+        if value is None or (isinstance(value, float) and math.isnan(value)):  # an integer may be too large for `isnan`
+            return math.nan
+        return self._transform(value)
 
 
 class ScoreRange:
@@ -356,7 +359,7 @@ class ScoreRange:
         self.high = -math.inf
 
     def __call__(self, value: float) -> float:
-        if math.isinf(value):
+        if abs(value) > sys.float_info.max:
             raise ValueError(f"--score-transform minmax needs finite scores; got {value}. Use sigmoid")
         self.low = min(self.low, value)
         self.high = max(self.high, value)

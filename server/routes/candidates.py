@@ -56,8 +56,8 @@ router = APIRouter(route_class=JsonRoute)
 class CandidateBody(Body):
     """A candidate: its text, from which the answer is extracted, or the answer itself."""
 
-    text: Text | None = None
-    answer: Answer | None = None
+    text: Text | None = Field(None, description="The solution.")
+    answer: Answer | None = Field(None, description="Its final answer, if that is known.")
     score: Score | None = Field(None, description="Probability that the candidate is correct.")
     reward_model_logit: float | None = Field(
         None,
@@ -158,8 +158,8 @@ class RerankRequest(Body):
 class TeiRerankRequest(Body):
     """The format of Hugging Face's text-embeddings-inference: solutions to sort by their score."""
 
-    query: QuestionText
-    texts: Texts
+    query: QuestionText = Field(description="Only in the format of text-embeddings-inference: the question.")
+    texts: Texts = Field(description="Only in that format, instead of `candidates`: the solutions.")
     raw_scores: bool = Field(False, description="Ignored.")
     return_text: bool = False
     truncate: bool = Field(False, description="Ignored.")
@@ -189,7 +189,8 @@ async def rerank(request: Request, body: Annotated[AnyRerankRequest, fastapi.Bod
     the server chooses as `/v1/solve` would among the same samples: its evaluator scores them unless they have scores,
     or its reranker chooses. `index` is the chosen candidate.
 
-    A `score` is a probability. Send the raw rewards of a reward model as `reward_model_logit`.
+    A `score` is a probability. Send the raw rewards of a reward model as `reward_model_logit`, as `/v1/score` returns
+    them. One request cannot mix the two kinds.
 
     Also accepts the format of Hugging Face's text-embeddings-inference (`query` and `texts`) and then returns
     `[{"index": 1, "score": 0.97}, ...]`, best first.

@@ -159,6 +159,7 @@ def test_commands_keep_the_raw_reward(reward_model, capsys):
         ({"prm": [[0.1] * 40, [0.1] * 40, [0.5] * 40]}, "--score prm --step-score prod", "7"),
         ({LOGIT: [1, 1, math.inf]}, "", "7"),
         ({LOGIT: [1, 1, 10**400]}, "", "7"),
+        ({"orm": [1, 1, 10**400]}, "--score orm --score-transform sigmoid", "7"),
         ({SCORE: [0.973, 0.973, 1.0]}, "", "6"),  # rows without raw rewards
         ({SCORE: [0.9, 0.9, 0.1], LOGIT: REWARDS}, "", "6"),  # the user has replaced the scores
     ],
