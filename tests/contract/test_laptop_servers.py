@@ -100,6 +100,15 @@ class TestOllama:
         assert solution.answer is None
         assert any("512 tokens" in note and "num_ctx" in note for note in solution.notes)
 
+    @pytest.mark.parametrize(
+        ("line", "chat", "num_warnings"),
+        [("", None, 1), ("", False, 0), (TEMPLATE, None, 0), ("RENDERER olmo3", None, 0)],
+    )
+    def test_a_model_without_a_chat_template_is_named(self, ollama, tmp_path, capsys, line, chat, num_warnings):
+        ollama.add("imported", write_chain_model(tmp_path / "model.gguf", [ANSWER]), line)
+        sample(OpenAIEngine(ollama.url, "imported", chat=chat), 2, max_tokens=2)
+        assert capsys.readouterr().err.count("no chat template") == num_warnings
+
     def test_the_operators_context_stays(self, tmp_path):
         with real_servers.ollama(OLLAMA_CONTEXT_LENGTH="6144") as ollama:
             generator = ollama.add("m", write_chain_model(tmp_path / "m.gguf", [*thinking(9), ANSWER]), TEMPLATE)

@@ -22,6 +22,7 @@ LLAMA_CPP, LM_STUDIO, VLLM, SGLANG = "llamacpp", "organization_owner", "vllm", "
 OLLAMA = "ollama"
 OLLAMA_GREETING = "Ollama is running"  # what its root says
 OLLAMA_OWNER = "library"  # of the models that come from Ollama
+OLLAMA_NO_TEMPLATE = "{{ .Prompt }}"  # of an imported file whose template it does not know
 NUM_CONNECTIONS = 16
 MANY_CONNECTIONS = 512  # vLLM and SGLang run hundreds of requests at once, and queue the rest
 OLLAMA_SLOTS, LM_STUDIO_SLOTS = 1, 4  # their defaults; their lists of models do not say
@@ -62,6 +63,7 @@ class ServerKind:
         is_direct: it is known to run the model itself, so it takes a plain prompt unchanged and caches no replies.
         penalty_field: see `Dialect`.
         details: what Ollama says about the model.
+        lacks_template: it takes chats, but gives the model only their texts.
         context: the most tokens of a request, if llama.cpp says.
     """
 
@@ -72,6 +74,7 @@ class ServerKind:
     is_direct: bool = False
     penalty_field: str | None = None
     details: Mapping[str, Any] = field(default_factory=dict)
+    lacks_template: bool = False
     context: int | None = None
 
 
@@ -183,7 +186,15 @@ class Identity:
         details = await self._optional_object("/api/show", {"model": await self.model()})
         if details.get("remote_host"):  # it passes the requests on to its cloud
             return ServerKind(OLLAMA)
-        return ServerKind(OLLAMA, num_slots=OLLAMA_SLOTS, is_direct=True, penalty_field=REPEAT_PENALTY, details=details)
+        has_renderer = "\nRENDERER " in details.get("modelfile", "")  # a template that is built into Ollama
+        return ServerKind(
+            OLLAMA,
+            num_slots=OLLAMA_SLOTS,
+            is_direct=True,
+            penalty_field=REPEAT_PENALTY,
+            details=details,
+            lacks_template=details.get("template") == OLLAMA_NO_TEMPLATE and not has_renderer,
+        )
 
     async def _optional_object(self, path: str, body: Mapping[str, Any] | None = None) -> dict[str, Any]:
         reply = await self._optional(path, body)

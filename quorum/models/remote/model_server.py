@@ -33,6 +33,10 @@ from quorum.terminal import say
 
 NO_SEED = "so another run gives other samples. An interrupted run keeps its finished ones when it resumes."
 IGNORES_SEED = f"the server ignores `seed`, {NO_SEED} SGLang needs --enable-deterministic-inference."
+NO_TEMPLATE = (
+    "Ollama has no chat template for this model, so its answers will be poor. Add a TEMPLATE to its Modelfile, or name "
+    "its GGUF file with --generator. A base model needs --no-chat."
+)
 SHORT_REQUEST = Request("Invent a short math problem.", (0,))
 NUM_PROBE_TOKENS = 8
 EASY_QUESTION = "Tom has 2 apples and buys 3 more. How many apples does he have?"
@@ -334,7 +338,10 @@ class ModelServer:
                     self._scoring = await self._corrected(dialect, error)
 
     async def _announce(self, dialect: Dialect) -> None:
-        """Say once which fields the server does not support."""
+        """Say once which fields the server does not support, and if it has no chat template."""
+        if dialect.chat and self._kind.lacks_template and NO_TEMPLATE not in self._announced:
+            self._announced |= {NO_TEMPLATE}
+            say(f"{self.url}: {NO_TEMPLATE}")
         fields = sorted(dialect.left_out - self._announced - {"logprobs", "stream", "stream_options"})
         self._announced |= dialect.left_out
         if fields:
