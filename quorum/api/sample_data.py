@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, TypeVar, U
 
 from quorum.answers.extract import reads_like_solution
 from quorum.answers.policy import Policy
+from quorum.api.reading_flags import reading_flags
 from quorum.errors import InputError, unknown
 from quorum.reranking.batch.confidences import has_confidence
 from quorum.reranking.display.numbers import counted
@@ -22,8 +23,9 @@ from quorum.reranking.grading.judge import Judge, default_cache
 from quorum.reranking.grading.misfits import Misfits
 from quorum.reranking.grading.reference_file import with_references
 from quorum.reranking.grading.references import cut_reference_notes, puzzle_notes, rounding_notes
+from quorum.reranking.grading.retries import retry_notes
 from quorum.reranking.grading.run_rows import RunRows
-from quorum.reranking.grading.summary import Endings, InputSummary, summarise_input
+from quorum.reranking.grading.summary import Endings, InputSummary, own_grade_notes, summarise_input
 from quorum.reranking.report.file_names import PER_PROBLEM, REPORT
 from quorum.samples import ReadCounts, ReadOptions, Row, read_records, read_rows
 from quorum.samples.detection.detect import REMEDY
@@ -238,6 +240,7 @@ def grade_samples(
         skip_unlabelled=given.get("skip_unlabelled", False),
         page_bytes=0,
         limit=given.get("limit"),
+        why_missing=lambda: counts.why_unmatched,
         judge=load_judge(given["judge"]) if given.get("judge") else None,
         **extraction,
     )
@@ -252,6 +255,8 @@ def grade_samples(
     counts.add_notes(
         [
             *graded.notes,
+            *own_grade_notes(graded),
+            *retry_notes(graded.problems),
             *empty_notes(graded),
             *cut_reference_notes(graded.problems),
             *puzzle_notes(graded.problems),
@@ -267,7 +272,7 @@ def grade_samples(
     if reading.score is not None and all(candidate.score is None for candidate in candidates):
         raise InputError(f"no row has a number in `{reading.score}`. Name another field with --score.")
     facts = tuple(file_facts(file, checksum=checksums) for file in files)
-    summary = summarise_input(graded, counts, reading, endings, num_earlier=num_earlier)
+    summary = summarise_input(graded, counts, reading, endings, num_earlier=num_earlier, arguments=reading_flags(given))
     return GradedSamples(graded, counts, facts, policy, extraction, summary, grade)
 
 

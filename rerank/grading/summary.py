@@ -1,6 +1,5 @@
 """What was read from the files and what was used: the first lines of every report, comparison and plan."""
 
-import re
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -9,8 +8,9 @@ from typing import Literal
 from quorum.reranking.display.markup import code
 from quorum.reranking.display.numbers import counted
 from quorum.reranking.grading.grade import Graded, GradedProblem
-from quorum.samples.detection.evidence import MIN_AGREEMENT, MIN_KAPPA
-from quorum.samples.detection.plain_tables import CONFIRMED
+from quorum.reranking.grading.score_columns import SCORE_NAME, ScoreColumns
+from quorum.samples.detection.evidence import MIN_AGREEMENT, MIN_KAPPA, differ
+from quorum.samples.detection.plain_tables import CONFIRMED, DISAGREEMENT
 from quorum.samples.rows import ReadCounts, ReadOptions, Row
 from quorum.samples.steps import POOLING
 
@@ -20,8 +20,6 @@ MIN_RARER_GRADE = 3  # samples; with fewer, grades agree by luck
 MAX_UNREAD = 8  # columns that are listed
 MIN_ACCURACY = 0.02  # below it, the file may have been misread
 MIN_LIKE_GRADES = 0.9  # another tool's grader disagrees with ours now and then
-_NO_SCORE = re.compile(r"\.(?:acc\w*|\w*(?:correct|match|prediction|explanation|name|_id))$|metadata", re.IGNORECASE)
-_SCORE_NAME = re.compile(r"score|reward|verifier|confidence|(?<![a-z])[po]?rm(?![a-z])", re.IGNORECASE)
 ROLES = {
     "generation": "solutions",
     "predicted_answer": "answers",
@@ -60,7 +58,7 @@ class InputSummary:
 
     Attributes:
         status: "known" for a tool's format, Quorum's own names and columns that the user named; "confirmed" if the
-            file's own grades agree with Quorum's; otherwise "guessed".
+            file's own grades agree with Quorum's, and no other column disagrees; otherwise "guessed".
         tools: the importers of the files that are not plain tables.
         columns: field -> column, of the first plain table. `num_layouts` tells if others differ.
         unread_columns: its other columns, or else the first row's other fields with numbers. Rewards that repeat the
@@ -71,6 +69,8 @@ class InputSummary:
         num_cut_files: files whose end could not be read.
         examples: for a guess, or if hardly any sample is right: one that is graded right, and one graded wrong.
         doubts: the warnings that concern the reading. The page shows them next to the main numbers.
+        arguments: the flags with which another command reads the files in the same way.
+        score_arguments: the further flags that rank by a column which was not read as scores; empty without one.
     """
 
     status: Status
@@ -87,6 +87,8 @@ class InputSummary:
     num_cut_files: int
     examples: tuple[GradedExample, ...]
     doubts: tuple[str, ...] = ()
+    arguments: tuple[str, ...] = ()
+    score_arguments: tuple[str, ...] = ()
 
     def without(self, num_samples: int, reason: str) -> "InputSummary":
         """The summary after more samples were left out."""
@@ -108,6 +110,8 @@ class InputSummary:
         if self.num_layouts > 1:
             text += f", and {counted(self.num_layouts - 1, 'more layout')} in other files"
         grades = f"the file's own grades agree on {self.num_equal_grades:,} of {counted(self.num_grades, 'sample')}"
+        if self.status == "known" and any(f"{field}={name}" in self.arguments for field, name in self.columns.items()):
+            return f"{text} (named with --field{f'; {grades}' * bool(self.num_grades)})."
         if self.status == "known":
             return f"{text} (known {'columns' if self.columns else 'format'})."
         if self.status == "confirmed":
@@ -124,22 +128,22 @@ class InputSummary:
         return f"Used {used}." + f" **Left out**: {', '.join(reasons)}." * bool(reasons)
 
     def _options(self) -> list[str]:
+        unread = [*map(code, self.unread_columns[:MAX_UNREAD]), *["…"] * (len(self.unread_columns) > MAX_UNREAD)]
+        others = [f"Other columns: {', '.join(unread)}."] if unread else []
         if self.status != "guessed":
-            return []
+            return others if self.status == "confirmed" else []
         pinned = [f"{field}={name}" for field, name in self.columns.items() if field in _SOLVING | _GRADING]
         options = " ".join(f"--field {shlex.quote(pin)}" for pin in pinned)
-        unread = [*map(code, self.unread_columns[:MAX_UNREAD]), *["…"] * (len(self.unread_columns) > MAX_UNREAD)]
-        return [
-            f"To pin or change this: {code(options, 1_000)}." + f" Other columns: {', '.join(unread)}." * bool(unread)
-        ]
+        return [" ".join([f"To pin or change this: {code(options, 1_000)}.", *others])]
 
 
 class Endings:
-    """Keeps the ends of the first solutions while rows are read, and the names of the first row's other numbers."""
+    """Keeps the ends of the first solutions while rows are read, and what their other numbers may be."""
 
     def __init__(self) -> None:
         self.by_key: dict[tuple[str, int], str] = {}
         self.numeric_fields: list[str] = []
+        self.scores = ScoreColumns()
 
     def watch(self, rows: Iterable[Row]) -> Iterator[Row]:
         for row in rows:
@@ -148,6 +152,7 @@ class Endings:
                 self.numeric_fields = [name for name, value in extra.items() if type(value) in (int, float, list)]
             if len(self.by_key) < MAX_ENDINGS:
                 self.by_key[row.key] = row.generation[-10 * ENDING :]
+            self.scores.add(row)
             yield row
 
 
@@ -158,13 +163,21 @@ def ending_of(solution: str) -> str:
 
 
 def summarise_input(
-    graded: Graded, counts: ReadCounts, options: ReadOptions, endings: Endings, *, num_earlier: int = 0
+    graded: Graded,
+    counts: ReadCounts,
+    options: ReadOptions,
+    endings: Endings,
+    *,
+    num_earlier: int = 0,
+    arguments: tuple[str, ...] = (),
 ) -> InputSummary:
     """Account for every record and sample that was read. `num_earlier` rows belong to earlier training steps."""
     layouts = [{field: names[field] for field in ROLES if field in names} for names in counts.layouts]
     guesses = [columns for columns in layouts if not _is_known(columns, options.fields or {})]
     shown = next(iter(guesses or layouts), {})
-    status: Status = "known" if not guesses else "confirmed" if _is_confirmed(graded) else "guessed"
+    is_confirmed = _is_confirmed(graded) and not any(note.startswith(DISAGREEMENT) for note in counts.notes)
+    status: Status = "known" if not guesses else "confirmed" if is_confirmed else "guessed"
+    scores = (flags for name, flags in endings.scores.options().items() if not repeats_grades(graded.problems, name))
     records = {"in a wrong format": counts.num_refused_records, "without a sample": counts.num_empty_records}
     samples = {
         "given twice": counts.num_duplicates,
@@ -180,7 +193,7 @@ def summarise_input(
         unread_columns=tuple(
             name
             for name in counts.unread_columns or endings.numeric_fields
-            if not (_SCORE_NAME.search(name) and repeats_grades(graded.problems, name))
+            if not (SCORE_NAME.search(name) and repeats_grades(graded.problems, name))
         ),
         num_layouts=len(layouts),
         num_grades=graded.num_claims,
@@ -192,6 +205,8 @@ def summarise_input(
         num_cut_files=len(counts.cut_files),
         examples=_examples(graded, endings) if status == "guessed" or _is_hardly_right(graded) else (),
         doubts=tuple(note for note in counts.notes if not note.endswith((CONFIRMED, POOLING))),
+        arguments=arguments,
+        score_arguments=() if graded.has_scores else next(scores, ()),
     )
 
 
@@ -208,12 +223,22 @@ def repeats_grades(problems: Sequence[GradedProblem], column: str | None = None)
 
 
 def score_advice(summary: InputSummary) -> str | None:
-    """Suggest `--score` for the first unread column that is named like a score."""
-    names = (name for name in summary.unread_columns if _SCORE_NAME.search(name) and not _NO_SCORE.search(name))
-    if (name := next(names, None)) is None:
+    """Suggest `--score` for a column of numbers that is named like a score."""
+    if not summary.score_arguments:
         return None
-    option = code(f"--score {shlex.quote(name)}", 200)
-    return f"No column was read as scores. If {code(name)} holds a verifier's scores, add {option}."
+    name, options = code(summary.score_arguments[1]), code(shlex.join(summary.score_arguments), 1_000)
+    return f"No column was read as scores. If {name} holds a verifier's scores, add {options}."
+
+
+def own_grade_notes(graded: Graded) -> list[str]:
+    """A note with both accuracies, if the grades in the files give another one than Quorum's."""
+    theirs, ours, total = graded.num_accepted_claims, graded.num_right_claims, graded.num_claims
+    if not differ(theirs, ours, total):
+        return []
+    return [
+        f"{DISAGREEMENT} The grades in the files call {theirs / total:.1%} of {counted(total, 'sample')} correct, "
+        f"and Quorum {ours / total:.1%}."
+    ]
 
 
 def _is_hardly_right(graded: Graded) -> bool:
@@ -231,6 +256,8 @@ def _is_confirmed(graded: Graded) -> bool:
     """Whether the file grades most samples, and agrees with Quorum far more often than chance would."""
     grades = [is_right for problem in graded.problems for is_right in problem.is_right]
     if 2 * graded.num_claims < len(grades) or min(grades.count(True), grades.count(False)) < MIN_RARER_GRADE:
+        return False
+    if differ(graded.num_accepted_claims, graded.num_right_claims, graded.num_claims):
         return False
     accuracy, disagreement = sum(grades) / len(grades), graded.num_disagreements / graded.num_claims
     kappa = 1 - disagreement / (2 * accuracy * (1 - accuracy))

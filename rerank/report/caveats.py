@@ -8,6 +8,7 @@ from quorum.reranking.display.numbers import counted
 from quorum.reranking.estimators.estimates import estimate
 from quorum.reranking.graded import has_rank_scores
 from quorum.reranking.grading.grade import Graded, GradedProblem
+from quorum.reranking.grading.retries import is_sampled_until_right
 from quorum.reranking.grading.summary import repeats_grades
 from quorum.reranking.strategy_selector import SOFTMAX
 
@@ -78,11 +79,11 @@ def _remedy(problems: Sequence[GradedProblem]) -> str:
 
     best = max(sorted(set(counts), reverse=True), key=num_used)
     num_excluded = sum(count < best for count in counts)
-    if not num_excluded:
+    if not num_excluded or is_sampled_until_right(problems):  # only the hard problems would stay
         return ""
     others = _accuracies([problem for problem in problems if len(problem.candidates) >= best], best)
     return (
-        f" Use `quorum report --min-samples {best}` to leave out {counted(num_excluded, 'problem')} with fewer. Then "
+        f" Add `--min-samples {best}` to leave out {counted(num_excluded, 'problem')} with fewer. Then "
         f"{others}"
     )
 

@@ -1,6 +1,6 @@
 """The findings of a report in plain sentences: the gain from voting and reranking, and whether it is significant."""
 
-import re
+import shlex
 
 from quorum.reranking.display.names import RERANKER, stem
 from quorum.reranking.display.numbers import counted, interval, p_value, percent, points
@@ -12,7 +12,6 @@ from quorum.reranking.report.training.text import described_steps
 from quorum.reranking.strategies import VOTE, WEIGHTED_VOTE
 from quorum.samples.fields.parse import shown
 
-_PLAIN_PATH = re.compile(r"[\w/][\w./-]*")  # needs no quotes in a shell
 _MAX_FILES = 3  # in a command
 RERANKING = WEIGHTED_VOTE  # gets its own sentence
 CHANCE = 0.5  # the AUROC of scores that know nothing
@@ -186,14 +185,20 @@ def _reranker(report: Report, *, has_tiles: bool = False) -> list[str]:
 
 
 def _files(report: Report) -> str:
+    """The arguments with which another command reads the same samples in the same way."""
     paths = [str(file["path"]) for file in report.source.get("files", [])]
-    is_plain = 0 < len(paths) <= _MAX_FILES and all(map(_PLAIN_PATH.fullmatch, paths))
-    arguments = paths if is_plain else ["SAMPLES"]
-    if report.training:
-        arguments.append(f"--field step={report.training.steps[-1].last_step}")
-    if references := report.source.get("references"):
-        arguments.append(f"--references {references if _PLAIN_PATH.fullmatch(references) else 'FILE'}")
-    return " ".join(arguments)
+    is_short = 0 < len(paths) <= _MAX_FILES and all(map(_can_be_shown, paths))
+    arguments = paths if is_short else ["SAMPLES"]
+    options = report.reading.arguments if report.reading else ()
+    arguments += options if all(map(_can_be_shown, options)) else ["OPTIONS"]
+    if report.training and not any(option.startswith("step=") for option in options):
+        arguments += ["--field", f"step={report.training.steps[-1].last_step}"]
+    return shlex.join(arguments)
+
+
+def _can_be_shown(argument: str) -> bool:
+    """Whether an argument stays the same as `code` in Markdown."""
+    return argument.isprintable() and "`" not in argument
 
 
 def _range(differences: list[float]) -> str:

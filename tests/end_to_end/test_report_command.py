@@ -175,7 +175,7 @@ def test_problems_with_few_samples_can_be_left_out(tmp_path: Path, capsys: pytes
     assert main(["report", str(rows), "--json"]) == 0
     report = json.loads(capsys.readouterr().out)
     assert {m["n"] for m in report["metrics"]} == {1}
-    remedy = "Use `quorum report --min-samples 4` to leave out 1 problem with fewer."
+    remedy = "Add `--min-samples 4` to leave out 1 problem with fewer."
     assert any(remedy in warning for warning in report["warnings"])
     assert main(["report", str(rows), "--json", "--min-samples", "2"]) == 0
     report = json.loads(capsys.readouterr().out)

@@ -9,6 +9,7 @@ from quorum.samples.detection.view import Column, share
 MAX_CHANCE = 0.01  # that as many answers, or as many grades, agree by luck
 MIN_AGREEMENT = 0.85  # with the file's grades; graders differ on a few samples
 MIN_KAPPA = 0.6
+MIN_DIFFERENCE = 0.03  # between two accuracies, from which both are shown
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +50,11 @@ def confirmed_share(ours: Sequence[bool], theirs: Sequence[bool]) -> float | Non
     n, a, b, both = len(ours), sum(ours), sum(theirs), sum(x and y for x, y in zip(ours, theirs, strict=True))
     prob = sum(math.comb(a, k) * math.comb(n - a, b - k) for k in range(both, min(a, b) + 1)) / math.comb(n, b)
     return agreement if is_high and prob < MAX_CHANCE else None
+
+
+def differ(num_correct: int, num_others: int, num_samples: int) -> bool:
+    """Whether two counts of correct samples are so far apart that users should see both."""
+    return num_correct != num_others and abs(num_correct - num_others) >= MIN_DIFFERENCE * num_samples
 
 
 def luck(num_hits: int, num_tries: int, prob: float) -> float:

@@ -38,6 +38,7 @@ MAX_MISSED = 0.05  # share of samples that the file grades as correct and we do 
 MAX_NAME = 500  # characters of a path in a command
 SHOWN = ("id", "problem", *SOLVING, *GRADING)
 CONFIRMED = "To read it in another way, name the columns with --field."  # ends the note on a confirmed reading
+DISAGREEMENT = "The file disagrees with this reading."  # begins a note with two accuracies
 _ONE_EACH = "No column holds the problems or their ids, so each row counts as a problem of its own."
 _NO_PROBLEMS = "no column is known to hold the problems"
 
