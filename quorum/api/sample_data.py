@@ -14,6 +14,7 @@ from quorum.answers.policy import Policy
 from quorum.api.reading_flags import reading_flags
 from quorum.errors import InputError, unknown
 from quorum.reranking.batch.confidences import has_confidence
+from quorum.reranking.clusters import check_score_kinds
 from quorum.reranking.display.numbers import counted
 from quorum.reranking.grading.empty_samples import empty_notes, noting_missed_answers, without_unfinished_end
 from quorum.reranking.grading.excerpts import QUICK_CHARS
@@ -245,6 +246,8 @@ def grade_samples(
         **extraction,
     )
     graded = grade(rows, page_bytes=page_bytes, excerpt_chars=QUICK_CHARS if excerpts is True else excerpts)
+    for problem in graded.problems:
+        check_score_kinds(problem.candidates, problem_id=problem.problem.id)
     num_earlier = 0 if run is None else run.num_earlier
     if 0 < counts.num_rows == counts.num_blank:
         raise InputError(f"{counts.first_blank}. {RENAME}")

@@ -1,6 +1,7 @@
 """Turn rows into graded problems: extract answers, cluster them, and find the correct cluster."""
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
@@ -195,6 +196,7 @@ class Graded:
         num_unlabelled: problems left out because their correct answer is not known.
         num_claims: rows that come with a grade, in problems with an expected answer.
         num_disagreements: such grades that differ from ours; ours are used.
+        num_accepted_claims, num_right_claims: such rows that the files call correct, and those that we do.
         num_dropped_texts: solution texts that were not kept for the page.
         judged: what a judge decided; None without a judge.
         notes: what users should know about the problems, such as that they repeat.
@@ -210,6 +212,8 @@ class Graded:
     num_dropped_texts: int = 0
     judged: JudgedAnswers | None = None
     notes: tuple[str, ...] = ()
+    num_accepted_claims: int = 0
+    num_right_claims: int = 0
 
     @property
     def has_scores(self) -> bool:
@@ -296,21 +300,24 @@ def grade_rows(
         answers = ((problem.text, problem.answers, problem.expected) for problem in problems)
         groupings = list(pool.map(partial(group_answers, policy=policy), answers, alone_s=ALONE_S))
     verdicts, judged = judge_answers(problems, groupings, judge=judge, policy=policy)
-    num_claims = sum(len(problem.given_grades) for problem in problems if problem.expected is not None)
+    claims = Counter[tuple[bool, bool]]()
     results = []
     problems.reverse()
     for grouping, judged_clusters in zip(groupings, verdicts, strict=True):
         problem = problems.pop()  # frees its rows
-        graded, greedy, num_disagreements = _grade(problem, grouping, judged_clusters, has_excerpts=excerpt_chars > 0)
-        results.append((_with_other_convention(graded, problem, policy), greedy, num_disagreements))
+        graded, greedy, own_claims = _grade(problem, grouping, judged_clusters, has_excerpts=excerpt_chars > 0)
+        results.append((_with_other_convention(graded, problem, policy), greedy))
+        claims.update(own_claims)
     return Graded(
-        problems=tuple(graded for graded, _, _ in results),
-        greedy=tuple(greedy for _, greedy, _ in results),
+        problems=tuple(graded for graded, _ in results),
+        greedy=tuple(greedy for _, greedy in results),
         num_rows=collected.num_rows,
         num_greedy_kept=num_greedy_kept,
         num_unlabelled=num_problems - len(results),
-        num_claims=num_claims,
-        num_disagreements=sum(num_disagreements for _, _, num_disagreements in results),
+        num_claims=claims.total(),
+        num_disagreements=claims[True, False] + claims[False, True],
+        num_accepted_claims=claims[True, True] + claims[True, False],
+        num_right_claims=claims[True, True] + claims[False, True],
         num_dropped_texts=collected.num_dropped_texts,
         judged=judged,
         notes=tuple(notes),
@@ -363,8 +370,8 @@ def _check(problems: Sequence[ProblemRows], *, need_expected: bool, skip_unlabel
 
 def _grade(
     problem: ProblemRows, grouping: Grouping, verdicts: Mapping[int, bool], *, has_excerpts: bool
-) -> tuple[GradedProblem, bool | None, int]:
-    """The graded problem, whether its separate greedy sample is correct, and the number of disagreeing grades.
+) -> tuple[GradedProblem, bool | None, list[tuple[bool, bool]]]:
+    """The graded problem, whether its separate greedy sample is correct, and each given grade next to ours.
 
     Args:
         verdicts: of a judge, by cluster.
@@ -405,12 +412,12 @@ def _grade(
         ),
         excerpts=problem.excerpts if has_excerpts else None,
     )
-    num_disagreements = sum(is_correct[sample] != grade for sample, grade in problem.given_grades.items())
+    claims = [(grade, is_correct[sample]) for sample, grade in problem.given_grades.items()]
     greedy = None
     if problem.greedy is not None:
         given_grade = grades[-1] if grades else None
         greedy = is_correct[problem.greedy] if given_grade is None else given_grade
-    return graded, greedy, 0 if problem.expected is None else num_disagreements
+    return graded, greedy, [] if problem.expected is None else claims
 
 
 def _with_other_convention(graded: GradedProblem, rows: ProblemRows, policy: Policy) -> GradedProblem:

@@ -82,10 +82,7 @@ def _remedy(problems: Sequence[GradedProblem]) -> str:
     if not num_excluded or is_sampled_until_right(problems):  # only the hard problems would stay
         return ""
     others = _accuracies([problem for problem in problems if len(problem.candidates) >= best], best)
-    return (
-        f" Add `--min-samples {best}` to leave out {counted(num_excluded, 'problem')} with fewer. Then "
-        f"{others}"
-    )
+    return f" Add `--min-samples {best}` to leave out {counted(num_excluded, 'problem')} with fewer. Then {others}"
 
 
 def _cut_off(graded: Graded) -> list[str]:

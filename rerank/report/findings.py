@@ -224,6 +224,11 @@ def _models(report: Report) -> list[str]:
         f"Accuracy differs by model: {percent(best.accuracy)}% of the samples of {shown(best.model)} are correct, and "
         f"{percent(worst.accuracy)}% of {shown(worst.model)}."
     )
+    if min(best.num_problems, worst.num_problems) < report.num_problems:
+        text += (
+            f" They did not all answer the same problems: these two have samples for {best.num_problems:,} and "
+            f"{worst.num_problems:,} of {report.num_problems:,}."
+        )
     quality = report.score_quality
     if report.auroc_of_models is None or quality is None or quality.auroc_within is None:
         return [f"{text} A score that only recognizes the better model would look like a verifier."]
@@ -245,11 +250,17 @@ def _joint_vote(report: Report) -> list[str]:
         "worse": f"**At equal cost, samples of {best} alone are the better buy.**",
         "tied": f"At equal cost, samples of all models are no better or worse than those of {best} alone.",
     }[joint.verdict]
+    scope = ""
+    if joint.num_problems < report.num_problems:
+        scope = (
+            f" These figures cover the {joint.num_problems:,} of {report.num_problems:,} problems that have at least "
+            "two samples of the best model."
+        )
     return [
         f"{buy} With {joint.n} samples per problem, the vote over all models is right on "
         f"{percent(joint.joint_accuracy)}% of problems, the same vote weighted by each model's accuracy on "
         f"{percent(joint.weighted_accuracy)}%, and the vote over {best} on {percent(joint.best_accuracy)}% "
-        f"({p_value(joint.p_value)})."
+        f"({p_value(joint.p_value)}).{scope}"
     ]
 
 

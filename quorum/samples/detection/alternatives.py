@@ -48,7 +48,7 @@ def lack(named: Found, found: Sequence[Guess], *, need_answers: bool) -> str:
     has_solutions = any("generation" in r.columns and r.columns["generation"].is_named(MODEL) for r in found)
     if not has_solutions and not named.keys() & SOLVING:
         sampling = ", or let a model solve the problems with `quorum sample`" if "problem" in named else ""
-        return f"Add a column `generation`{sampling}."
+        return f"Add a column `generation`{sampling}. If a column has a model's solutions, add --field generation=NAME."
     if named.keys() & GRADING or not need_answers:
         return "No reading of the columns works. Name them with --field, such as --field generation=NAME."
     if "problem" not in named and (key := named.get("id")):
@@ -59,7 +59,7 @@ def lack(named: Found, found: Sequence[Guess], *, need_answers: bool) -> str:
         )
     return (
         "The file has no expected answers: add a column `expected_answer`, or name a file with them with --references. "
-        "`quorum rerank` chooses answers without them."
+        "If a column has them, add --field expected_answer=NAME. `quorum rerank` chooses answers without them."
     )
 
 

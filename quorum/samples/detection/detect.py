@@ -13,9 +13,9 @@ from quorum.samples.detection.inference import readings
 from quorum.samples.detection.known_names import MIN_ANSWERS, Found, named_columns
 from quorum.samples.detection.plain_tables import MAX_ADVICE, PlainTable, Unclear
 from quorum.samples.detection.roles import is_gold
-from quorum.samples.detection.tables import Records, fitting_tables, joining_place, several, table_at, with_model
+from quorum.samples.detection.tables import ALL, Records, fitting_tables, joining_place, several, table_at, with_model
 from quorum.samples.detection.trial import Advice, RecordReader, Trial, UnclearFile
-from quorum.samples.detection.view import Head
+from quorum.samples.detection.view import MAX_ROWS, Head
 from quorum.samples.fields.columns import LISTED, NAMES, RUN_FIELDS, column_named
 from quorum.samples.fields.parse import Raw, parse_object, shown_keys
 from quorum.samples.importers import named, tool_of
@@ -186,6 +186,10 @@ class Detector:
                 table = ahead.read(FAR_AHEAD, FAR_AHEAD_BYTES).table(is_run=self._is_run)
             layout, notes = guess or table.by_content()
             check_guess(table, layout)
+            check = table.cross_check(table.columns_of(layout))
+            if check and not check.is_unanimous and len(table.head.samples(layout.scope)) < MAX_ROWS:
+                table = ahead.read(MAX_ROWS, FAR_AHEAD_BYTES).table(is_run=self._is_run)
+            notes = [*notes, *table.doubts(layout)]
             self._layouts[key] = replace(layout, unread=_unread_columns(table.head, layout)), notes
         return self._layouts[key]
 
@@ -215,7 +219,9 @@ class Detector:
         together = joining_place(value, tables) if len(tables) > 1 else None
         if options.records is not None:
             places = (
-                f"Choose from {shown_keys([*tables, *filter(None, [together])])}" if tables else "Leave out --records"
+                f"Choose from {shown_keys([*(place or ALL for place in tables), *filter(None, [together])])}"
+                if tables
+                else "Leave out --records"
             )
             raise ValueError(f"there are no records at `{shown_keys([options.records])}`. {places}")
         if together and all(_is_one_problem(records, given) for records in tables.values()):

@@ -1,6 +1,7 @@
 """How well a column fits as the reference of some solutions, and whether that may be luck."""
 
 import math
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -10,6 +11,7 @@ MAX_CHANCE = 0.01  # that as many answers, or as many grades, agree by luck
 MIN_AGREEMENT = 0.85  # with the file's grades; graders differ on a few samples
 MIN_KAPPA = 0.6
 MIN_DIFFERENCE = 0.03  # between two accuracies, from which both are shown
+_CHOICE = re.compile(r"\W*(?:[A-J]|(?i:yes|no|true|false))\W*")
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +25,7 @@ class Fit:
         has_name: words in its name, its form or the user say that it comes from the data set.
         is_varied: it has enough different values to tell a copy from a good model.
         is_related: the hits are no luck.
+        is_alike: most answers are of its kind, such as numbers or letters.
         is_hint: there are hits, but too few problems to rule out luck.
         is_copy: it nearly always has the most frequent answer of a problem.
         is_fixed: the samples of a problem share its value.
@@ -35,6 +38,7 @@ class Fit:
     has_name: bool
     is_varied: bool
     is_related: bool
+    is_alike: bool
     is_hint: bool
     is_copy: bool
     is_fixed: bool
@@ -46,10 +50,24 @@ def confirmed_share(ours: Sequence[bool], theirs: Sequence[bool]) -> float | Non
     chance = share(ours) * share(theirs) + (1 - share(ours)) * (1 - share(theirs))
     agreement = num_equal / len(ours)
     is_high = agreement >= MIN_AGREEMENT and chance < 1 and (agreement - chance) / (1 - chance) >= MIN_KAPPA
-    # The chance that as many of their rarer grade fall on ours: Fisher's exact test.
+    return agreement if is_high and overlap_by_luck(ours, theirs) < MAX_CHANCE else None
+
+
+def overlap_by_luck(ours: Sequence[bool], theirs: Sequence[bool]) -> float:
+    """The chance that at least as many of their correct samples fall on ours: Fisher's exact test."""
     n, a, b, both = len(ours), sum(ours), sum(theirs), sum(x and y for x, y in zip(ours, theirs, strict=True))
-    prob = sum(math.comb(a, k) * math.comb(n - a, b - k) for k in range(both, min(a, b) + 1)) / math.comb(n, b)
-    return agreement if is_high and prob < MAX_CHANCE else None
+    return sum(math.comb(a, k) * math.comb(n - a, b - k) for k in range(both, min(a, b) + 1)) / math.comb(n, b)
+
+
+def are_alike(answer: str | None, reference: str | None) -> bool:
+    """Whether both are choices, both have digits, or both are something else."""
+    return answer is not None and reference is not None and _kind(answer) == _kind(reference)
+
+
+def _kind(answer: str) -> str:
+    if _CHOICE.fullmatch(answer):
+        return "choice"
+    return "number" if any(map(str.isdigit, answer)) else "other"
 
 
 def differ(num_correct: int, num_others: int, num_samples: int) -> bool:

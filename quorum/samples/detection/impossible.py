@@ -28,7 +28,7 @@ def check_guess(table: PlainTable, layout: TableLayout) -> None:
     """
     if not table.options.need_answers or "expected_answer" not in layout.columns:
         return
-    columns = {field: table.head.column(path, layout.scope) for field, path in layout.columns.items()}
+    columns = table.columns_of(layout)
     trial = table.trial(columns)
     if len(trial.grades) < MIN_PROBLEMS:
         return

@@ -2,18 +2,18 @@
 
 The reference is the column that the solutions' answers equal more often than those of other problems do. Content alone
 cannot tell a reference from the model's own answer or from a vote, so words in the names count too, and only the file's
-own grades confirm a reading.
+own grades confirm a reading. Confirmed readings come first. No solutions are preferred for being right more often.
 """
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
 from quorum.answers import as_asked, cluster, extract_answer
 from quorum.answers.extract import reference_answer
-from quorum.samples.detection.evidence import MAX_CHANCE, MIN_AGREEMENT, Fit, confirmed_share, luck
+from quorum.samples.detection.evidence import MAX_CHANCE, MIN_AGREEMENT, Fit, are_alike, confirmed_share, luck
 from quorum.samples.detection.known_names import JUDGE, MODEL, NONE, WORKED, Found, named_columns, repeats, widest
 from quorum.samples.detection.roles import (
     ANSWER,
@@ -23,21 +23,24 @@ from quorum.samples.detection.roles import (
     NO_QUESTION,
     QUESTION,
     asks,
+    can_be_answers,
+    can_be_grades,
     can_be_reference,
     can_be_solutions,
     is_flag,
     is_from_model,
     is_gold,
     is_graded,
+    is_of_another_stage,
     is_reward,
     may_be_own_answers,
     points_by_name,
     rivals_of_reference,
+    words_of,
 )
 from quorum.samples.detection.view import MAX_VARYING, Column, Head, share
-from quorum.samples.fields.columns import NAMES
-from quorum.samples.fields.paths import covers, scope_of
-from quorum.samples.importers.base import as_grade
+from quorum.samples.fields.columns import NAMES, TRUTH_WORDS
+from quorum.samples.fields.paths import Steps, covers, scope_of
 from quorum.samples.importers.table import ROW_ID
 
 NUM_GRADED = 120  # samples whose answers are compared
@@ -48,6 +51,8 @@ MAX_SOLUTIONS, MAX_REFERENCES = 12, 40  # columns that are tried
 MAX_REJECTED = 0.1  # share of the answers that equal a reference, which a strict grader may call wrong
 MIN_EVIDENCE = 0.15  # share of correct samples above chance, from which the content overrules a name
 COPY = 0.97  # share of equal answers from which a column may be the model's own answer
+NEAR_COPY = 0.9  # the same for a column without a telling name; scripts extract a few answers in another way
+MAX_UNNAMED = 0.95  # share of right texts from which they may be the data set's solutions
 MISSING_TEXTS = 2  # points that mere answers lose against written solutions
 MIN_PROBLEMS = 8  # from which that is suspicious
 
@@ -56,7 +61,6 @@ _PREDICTION = re.compile("^pred")
 _LABEL = re.compile("label")  # may be a verdict in words
 _VERDICT = re.compile("correct|acc|pass|right|match|score|reward|grad|label|正确")  # unlike a constant `success`
 _REPLY = re.compile(r"^(?:raw|final|full)_|^content$")  # next to the reasoning before it
-_TRUE = ("true", "yes", "1", "1.0", "100")
 _PROBLEMS = NAMES["problem"][:2]  # names that never hold solutions
 _OWN = ("generation", "predicted_answer")
 
@@ -111,12 +115,24 @@ def readings(head: Head, given: Mapping[str, str]) -> list[Guess]:
     else:
         taken += [named["problem"].path] if "problem" in named and named["problem"].names[0] in _PROBLEMS else []
         columns = [c for c in head.columns() if c.path not in taken and can_be_solutions(c)]
-        columns = [c for c in columns if not own or c.path == own.path or not JUDGE.search(c.name.lower())]
+        others = [c for c in columns if (own and c.path == own.path) or not JUDGE.search(c.name.lower())]
+        if own or any(c.is_long and c.is_named(MODEL) for c in others):  # a judge may quote the reference
+            columns = others
         columns = [c for c in columns if widest(c, columns, head) is c]
         columns = sorted(columns, key=lambda c: -points_by_name(c) - c.prose + asks(c))[:MAX_SOLUTIONS]
     found = [reading for column in columns for reading in _Solutions(head, column, given, named).readings()]
     has_texts = any(r.columns.keys() >= {"generation", "expected_answer"} and 0 < share(r.hits) < COPY for r in found)
-    return sorted(found, key=lambda r: -r.points + MISSING_TEXTS * (has_texts and "generation" not in r.columns))
+    found.sort(
+        key=lambda r: (not r.is_confirmed, MISSING_TEXTS * (has_texts and "generation" not in r.columns) - r.points)
+    )
+    explained = {reading.columns["symbolic_correct"].path for reading in found if reading.is_confirmed}
+    return [reading for reading in found if reading.is_confirmed or not _has_only(reading, explained)]
+
+
+def _has_only(reading: Guess, grades: Collection[Steps]) -> bool:
+    """Whether a reading is graded by nothing but one of these columns."""
+    flag = reading.columns.get("symbolic_correct")
+    return flag is not None and flag.path in grades and "expected_answer" not in reading.columns
 
 
 def spread(size: int) -> list[int]:
@@ -147,9 +163,12 @@ class _Solutions:
 
     def readings(self) -> Iterator[Guess]:
         """A reading for each column that may be the reference, for each that may hold grades, and one with neither."""
-        for reference in self._references():
-            problem = self._problem(reference)
-            if reading := self._with_reference(reference, problem):
+        problems = {reference: self._problem(reference) for reference in self._references()}
+        fits = [self._fit(reference, problem) for reference, problem in problems.items()]
+        fits = [fit for fit in fits if self._is_plausible(fit, problems[fit.reference])]
+        best_gain = max((fit.gain for fit in fits if fit.is_related), default=0.0)
+        for fit in fits:
+            if reading := self._with_reference(fit, problems[fit.reference], best_gain):
                 yield reading
         if self.needs_evidence:
             return
@@ -163,7 +182,7 @@ class _Solutions:
         flags = [flag for flag in self.flags if flag.num_distinct > 1 or flag.is_named(_VERDICT)]
         flags = flags if self.flags else list(filter(is_reward, self.others))
         for flag in flags if self.given.get("expected_answer", NONE) == NONE else ():
-            is_about = flag.path[:-1] == self.column.path[:-1] != () or _share_words(flag, self.column)
+            is_about = flag.path[:-1] == self.column.path[:-1] != () or bool(words_of(flag) & words_of(self.column))
             bonus = 0.3 * is_about + 0.2 * (flag is self.named.get("symbolic_correct")) + 0.2 * (flag.num_distinct > 1)
             yield Guess(columns | {"symbolic_correct": flag}, points + 0.5 + bonus, self._grades(flag))
         yield Guess(columns, points)
@@ -188,13 +207,20 @@ class _Solutions:
         texts = (self.column.texts[i][-TAIL_CHARS:] for i in self.rows[:20])
         return share(extract_answer(text, last_number=False) is not None for text in texts)
 
+    @cached_property
+    def own_answers(self) -> Column | None:
+        """The column with the answers that a script took from the model's texts, by its name."""
+        if "predicted_answer" in self.named:
+            return self.named["predicted_answer"]
+        return next(
+            iter(self._of_this_stage(c for c in self.others if may_be_own_answers(c) and c.is_named(ANSWER))), None
+        )
+
     def _points(self, problem: Column | None) -> float:
         points = self.column.prose * (1 + self.marked / 2) + 1.5 * (self._differs(problem) - self.needs_evidence)
         points -= self._is_from_gsm8k(self.column) and not self.is_known
-        if self.field == "generation" and "predicted_answer" in self.named:
-            points += 2 * share(
-                _hits(self._labels(self._answers(self.column), self.named["predicted_answer"], problem))
-            )
+        if self.field == "generation" and self.own_answers:
+            points += 2 * share(_hits(self._labels(self.extracted, self.own_answers, problem)))
         return points + points_by_name(self.column) + self.is_known - 2 * (1 - self.coverage)
 
     def _is_from_gsm8k(self, column: Column) -> bool:
@@ -233,6 +259,8 @@ class _Solutions:
         if own and "problem" in self.named and not scope_of(self.named["problem"].path):  # samples hold no references
             size = 1 + any(isinstance(step, int) for step in own[1:2])  # as in `[samples, reference]`
             columns = [c for c in columns if c.path[:size] != own[:size] or is_gold(c)]
+        elif own and any(c.prose and c.is_named(QUESTION) and not scope_of(c.path) for c in self.others):
+            columns = [c for c in columns if c.path[: len(own)] != own or is_gold(c) or not is_from_model(c)]
         columns = rivals_of_reference(columns, self.named.get("expected_answer"))
         columns = [c for c in columns if not repeats(c, self.column)]
         columns.sort(key=lambda column: (not is_gold(column), not column.is_named(ANSWER)))
@@ -243,14 +271,24 @@ class _Solutions:
         """The columns that may say whether a sample is correct."""
         if "symbolic_correct" in self.given:
             return [self.named["symbolic_correct"]] if "symbolic_correct" in self.named else []
-        return [column for column in self.others if is_flag(column) or self._is_named_after(column)]
+        return self._of_this_stage(c for c in self.others if is_flag(c) or self._is_named_after(c))
+
+    def _of_this_stage(self, columns: Iterable[Column]) -> list[Column]:
+        return [column for column in columns if not is_of_another_stage(column, self.column, self.others)]
+
+    def _possible_grades(self, fit: Fit) -> list[Column]:
+        """The columns that can confirm a reference. Under another name, one might say that two answers agree."""
+        if "symbolic_correct" in self.given or not (fit.has_name or fit.is_known):
+            return self.flags
+        unnamed = (c for c in self.others if c not in self.flags and c.has_grades and can_be_grades(c))
+        return [*self.flags, *self._of_this_stage(unnamed)]
 
     def _is_named_after(self, column: Column) -> bool:
         """Whether a column of grades has the name of the solutions' model, as `gpt-4` beside `gpt-4_response`."""
         return column.has_grades and column.num_distinct > 1 and self.column.name.startswith(column.name)
 
     def _grades(self, flag: Column) -> tuple[bool, ...]:
-        return tuple(as_grade(flag.texts[i]) is True or flag.texts[i].lower() in _TRUE for i in self.rows)
+        return tuple(TRUTH_WORDS.get(flag.texts[i].strip().lower(), False) for i in self.rows)
 
     def _answers(self, column: Column) -> list[str | None]:
         """The model's answers in a column."""
@@ -258,8 +296,12 @@ class _Solutions:
         return [extract_answer(text[-TAIL_CHARS:]) if column.prose else text or None for text in texts]
 
     @cached_property
+    def extracted(self) -> list[str | None]:
+        return self._answers(self.column)
+
+    @cached_property
     def answers(self) -> list[str | None]:
-        return self._answers(self.named.get("predicted_answer", self.column))
+        return self._answers(self.named["predicted_answer"]) if "predicted_answer" in self.named else self.extracted
 
     def _labels(self, answers: Sequence[str | None], reference: Column, problem: Column | None) -> list[Pair]:
         """A number for each answer and each reference, which is the same for equal ones."""
@@ -283,6 +325,9 @@ class _Solutions:
         margin = 0.03 if is_named else MIN_EVIDENCE / 2
         is_varied = len(counts) >= MIN_PROBLEMS
         is_small = not is_varied and (problem is None or problem.num_distinct < 2 * MIN_PROBLEMS)
+        given = [(answer, reference.texts[i][-TAIL_CHARS:]) for i, answer in zip(self.rows, self.answers, strict=True)]
+        is_alike = share(are_alike(answer, reference_answer(text)) for answer, text in given[:20] if answer) >= 0.5
+        is_hint = share(hits) >= MIN_EVIDENCE or (any(hits) and is_named)
         return Fit(
             reference,
             hits,
@@ -291,7 +336,8 @@ class _Solutions:
             has_name=has_name,
             is_varied=is_varied,
             is_related=share(hits) > chance + margin and luck(sum(hits), len(hits), chance) < MAX_CHANCE,
-            is_hint=is_small and any(hits) and not reference.has_grades and (len(self.column.values) > 1 or is_named),
+            is_alike=is_alike,
+            is_hint=is_small and is_hint and not reference.has_grades and (len(self.column.values) > 1 or is_named),
             is_copy=is_varied and self._follows_the_model(pairs, problem),
             is_fixed=not problem or reference.is_fixed_for(problem) or "expected_answer" in self.given,
         )
@@ -300,6 +346,8 @@ class _Solutions:
         """Whether names speak for a reference that few answers equal, as those of a weak model do."""
         reference, has_hits = fit.reference, any(fit.hits)
         is_written = self.column.is_long and self.column.is_named(MODEL)
+        if not fit.is_alike and not (self.is_known and fit.is_known):
+            return False
         if not (fit.is_known or fit.has_name):  # the model's own answer would follow its texts
             is_free = reference.is_named(ANSWER) and not reference.is_long and "expected_answer" not in self.named
             return is_written and is_free and fit.is_varied and share(fit.hits) < MIN_EVIDENCE
@@ -308,9 +356,10 @@ class _Solutions:
         if self.field == "predicted_answer" and fit.is_varied and not has_hits and self.column.is_named(_PREDICTION):
             return True  # a list of a model's errors
         is_worked = self.column.is_long and self.column.names[0] in WORKED
+        is_solved = self.marked > 0.5 and (not fit.is_varied or self._differs(problem))
         return self.is_known or (
             self.field == "generation"
-            and (is_written or is_worked or self.marked > 0.5 or self._differs(problem))
+            and (is_written or is_worked or is_solved or self.column.num_shortened > 0)
             and (has_hits or fit.is_known or reference.num_distinct > 1)  # no setting
             and not reference.has_unmarked_solutions
         )
@@ -333,55 +382,71 @@ class _Solutions:
             return False
         return is_named or not self.flags or not all(self._rejects(flag, fit.hits) for flag in self.flags)
 
-    def _fit_points(self, fit: Fit) -> float:
+    def _fit_points(self, fit: Fit, best_gain: float) -> float:
+        """Hits only choose among the references of these solutions: the best one gets the same points for any."""
         reference, accuracy = fit.reference, share(fit.hits)
-        points = fit.is_related * min(2, 1 + 4 * fit.gain) + fit.is_hint * accuracy - 1.5 * (not fit.is_fixed)
+        points = 1 + fit.gain / best_gain if fit.is_related else 0.5 * fit.is_hint
+        points -= 1.5 * (not fit.is_fixed)
         points += fit.has_name + 0.5 * fit.is_known + 0.3 * reference.is_named(ANSWER) - 0.6 * reference.prose
-        points -= 1.5 * (not fit.has_name and (fit.is_copy or self._is_taken_from_texts(reference, fit.hits)))
+        points -= 1.5 * (not fit.has_name and fit.is_copy)
         if (flag := self.named.get("symbolic_correct")) and flag.is_per_sample:
             points -= 3 * (share(self._grades(flag)) > 4 * accuracy + 0.1)  # the file accepts far more samples
         if self.column.names[0] in WORKED and fit.is_related and accuracy < MIN_AGREEMENT and self.marked > 0.5:
             points += 1  # the data set's solutions would all be right
-        if self.is_known or is_from_model(self.column) or accuracy < MIN_AGREEMENT:
-            return points
-        has_other = any(c.is_long and c.is_named(MODEL) and can_be_solutions(c) for c in self.others)
-        if has_other and not self.column.is_named(_REPLY):  # so these are the data set's solutions
-            return points - 4
-        return points - 2 * (fit.is_copy and self.column.names[0] in WORKED)
+        return points
 
-    def _with_reference(self, reference: Column, problem: Column | None) -> Guess | None:
-        """The reading with this reference; None if it is not plausible."""
-        fit = self._fit(reference, problem)
-        if not self._is_plausible(fit, problem):
-            return None
-        hits, points = fit.hits, self._points(problem) + self._fit_points(fit)
+    def _with_reference(self, fit: Fit, problem: Column | None, best_gain: float) -> Guess | None:
+        """The reading with a reference; None if no grades confirm it, and its hits have another explanation."""
+        reference, points = fit.reference, self._points(problem) + self._fit_points(fit, best_gain)
         columns = self._columns(problem) | {"expected_answer": reference}
+        flags = self._possible_grades(fit)
+        can_confirm = flags and (fit.is_related or fit.has_name or fit.is_known)
         confirmed = [
-            Guess(
-                columns | own | {"symbolic_correct": flag}, points + 2 * agreement - 0.06 * len(own), found, agreement
-            )
-            for own, found in (self._gradings(hits, reference, problem) if fit.is_related else ())
-            for flag in self.flags
-            if (agreement := confirmed_share(found, self._grades(flag)))
+            Guess(columns | own | {"symbolic_correct": flag}, points + 2 * agreement - 0.06 * len(own), hits, agreement)
+            for own, hits in (self._gradings(fit, problem) if can_confirm else ())
+            for flag in flags
+            if (agreement := confirmed_share(hits, self._grades(flag)))
         ]
-        return max(confirmed, key=lambda reading: reading.points, default=Guess(columns, points, hits))
+        if confirmed:
+            return max(confirmed, key=lambda reading: reading.points)
+        if self._may_be_own_answer(fit, problem) or self._may_be_data_sets(fit, problem):
+            return None
+        return Guess(columns, points, fit.hits)
+
+    def _may_be_own_answer(self, fit: Fit, problem: Column | None) -> bool:
+        """Whether a reference without a telling name may have been extracted from the solutions."""
+        if fit.has_name or fit.is_known or self._differs(problem):
+            return False
+        is_near_copy = fit.is_varied and share(fit.hits) >= NEAR_COPY and not fit.reference.is_named(ANSWER)
+        return is_near_copy or self._is_taken_from_texts(fit.reference, fit.hits)
+
+    def _may_be_data_sets(self, fit: Fit, problem: Column | None) -> bool:
+        """Whether the texts are nearly all right, and names do not say that a model wrote them."""
+        column, reference = self.column, fit.reference
+        if self.is_known or share(fit.hits) < MIN_AGREEMENT or column.is_named(_REPLY):
+            return False
+        has_other = any(c.is_long and c.is_named(MODEL) and can_be_solutions(c) for c in self.others)
+        if is_from_model(column):  # unless they are named like the reference, as `book_response` and `book_answer`
+            shared = set() if reference.depth else words_of(column) & words_of(reference)
+            return has_other and any(not ANSWER.search(word) for word in shared)
+        is_models = self._differs(problem) or "model" in self.named
+        return has_other or (not is_models and fit.is_varied and share(fit.hits) >= MAX_UNNAMED)
 
     def _rejects(self, flag: Column, hits: Sequence[bool]) -> bool:
         """Whether the file calls many samples wrong that equal a column, which then is another answer of the model."""
         rejected = [not grade for grade, is_hit in zip(self._grades(flag), hits, strict=True) if is_hit]
         return flag.num_distinct > 1 and sum(rejected) >= 3 and share(rejected) > MAX_REJECTED
 
-    def _gradings(
-        self, hits: tuple[bool, ...], reference: Column, problem: Column | None
-    ) -> Iterator[tuple[Found, tuple[bool, ...]]]:
+    def _gradings(self, fit: Fit, problem: Column | None) -> Iterator[tuple[Found, tuple[bool, ...]]]:
         """The hits of our extraction, then those of each column that may hold answers, such as results of programs."""
-        yield {}, hits
-        is_from_model = self.field == "generation" and share(hits) < COPY  # and not the data set's solution
-        for column in self.others if self.flags and is_from_model and "predicted_answer" not in self.named else ():
-            if may_be_own_answers(column, problem) and column is not reference:
-                own = _hits(self._labels(self._answers(column), reference, problem))
-                if sum(own) > sum(hits):  # with fewer, the file's extraction is the worse one
-                    yield {"predicted_answer": column}, own
+        yield {}, fit.hits
+        if self.field != "generation" or share(fit.hits) >= COPY or "predicted_answer" in self.named:
+            return
+        named = (c for c in self.others if may_be_own_answers(c, problem) or (c.is_named(ANSWER) and can_be_answers(c)))
+        for column in self._of_this_stage(c for c in named if c is not fit.reference):
+            own = _hits(self._labels(self._answers(column), fit.reference, problem))
+            if sum(own) > sum(fit.hits):  # otherwise, the texts have answers that the file's script missed
+                yield {"predicted_answer": column}, own
 
     def _is_taken_from_texts(self, reference: Column, hits: Sequence[bool]) -> bool:
         """Whether a column's value mostly ends a solution even where we read another answer, unlike a reference."""
@@ -400,9 +465,3 @@ class _Solutions:
 
 def _hits(pairs: Sequence[Pair]) -> tuple[bool, ...]:
     return tuple(answer is not None and answer == wanted for answer, wanted in pairs)
-
-
-def _share_words(column: Column, other: Column) -> bool:
-    """Whether two names have a word in common, as `base_reply` and `base_ok` do."""
-    words, others = (set(re.findall(r"[a-z]+|\d+", each.name.lower())) for each in (column, other))
-    return bool(words & others)

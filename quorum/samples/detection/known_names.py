@@ -23,7 +23,7 @@ MODEL = re.compile(
     r"|vot|maj|student|teacher|submi|chosen|select|best|greedy|execut|tries|think|thought|reasoning|\bgot\b"
     r"|gpt|llama|qwen|claude|gemini|deepseek|mistral|^ai_"
 )
-JUDGE = re.compile(r"judg|critique|feedback|verif|eval|grad|review|system|analysis")
+JUDGE = re.compile(r"judg|critique|feedback|verif|eval|grad|review|system|analysis|error")
 NONE = "none"  # as a path: the table has no such field
 MIN_ANSWERS = 5  # different ones; the letters of choices say little about problems
 _ANYWHERE = ("problem", "expected_answer", "num_generated_tokens", "finish_reason")  # others only count near a sample
@@ -128,6 +128,9 @@ def _solutions(head: Head, taken: Mapping[str, Steps]) -> dict[str, Steps]:
     """The path of the model's solutions, or at least of its answers; empty if no name tells."""
     problems = _by_name(NAMES["problem"], head.columns())
     columns = [c for c in head.columns() if c.path not in taken.values() and c.path[-1] != "user" and not c.is_mixed]
+    replies = [c for c in columns if c.is_named(MODEL) and c.is_scalar and c.is_long and c not in problems]
+    if not all(column.has_verdicts for column in replies):  # a judge's replies stand next to the solutions
+        columns = [column for column in columns if column not in replies or not column.has_verdicts]
     outer = [column for column in columns if not column.depth]
     known = [column for column in _by_name(NAMES["generation"], columns) if _can_be_solutions(column)]
     known += [c for c in columns if _COMPOSED_SOLUTION.fullmatch(c.names[0]) and c.prose and c not in known]
@@ -310,7 +313,10 @@ _FITS: dict[str, Callable[[Column, Found], bool]] = {
 def _best(field: str, columns: list[Column], found: Found) -> Column:
     """The first column, unless a later one tells problems apart and the first does not."""
     if field == "problem":  # not an instruction that all problems share
-        return next((column for column in columns if column.num_distinct > 1), columns[0])
+        asked = [column for column in columns if column.num_distinct > 1] or columns
+        if len(asked) > 1 and "generation" in found:  # nor a judge's prompt
+            return next((column for column in asked if not _quotes(column, found["generation"])), asked[0])
+        return asked[0]
     if field == "id" and "problem" not in found:  # not one that each sample has for itself
         expected = found.get("expected_answer")
         shared = (
@@ -318,6 +324,11 @@ def _best(field: str, columns: list[Column], found: Found) -> Column:
         )
         return next(shared, columns[0])
     return columns[0]
+
+
+def _quotes(column: Column, solutions: Column) -> bool:
+    pairs = zip(solutions.texts, column.texts, strict=True)
+    return solutions.is_long and share(solution in text for solution, text in pairs if solution) > 0.5
 
 
 def _with_problem_id(head: Head, found: Found, given: Mapping[str, str]) -> Found:

@@ -10,6 +10,7 @@ from quorum.samples.fields.paths import ELEMENTS, KEY, MAX_KEYS, Steps, paths_na
 from quorum.samples.importers.table import ROW_ID, TableLayout
 
 MAX_NUMBERS = 32  # further columns with a number for each sample
+MAX_EXPLAINED = 0.2  # share of texts in a column of answers that are long, or sentences
 _SCORE = re.compile(r"score|reward|prob|conf|logit|entropy|tokens|value|(?<![a-z])[op]?rm(?![a-z])|risk|num_compared")
 
 
@@ -34,12 +35,14 @@ def layout_of(head: Head, found: Found, *, ranked_by: str | None = None) -> Tabl
     numbers = {_own_name(name, path, scope, ranked_by): path for name, path in numbers.items()}
     solutions, problem, expected = map(found.get, ("generation", "problem", "expected_answer"))
     values = solutions.filled if solutions else []
-    are_answers = solutions is not None and len(values) > MIN_ANSWERS and solutions.prose < 0.5
+    prose = solutions.prose if solutions else 1.0
+    are_answers = len(values) > MIN_ANSWERS and prose < 0.5
     repeats = problem is not None and 2 * problem.num_distinct <= len(problem.filled)
     return TableLayout(
         columns,
         numbers,
         has_bare_numbers=are_answers or share(isinstance(value, int | float) for value in values) > 0.5,
+        has_bare_answers=are_answers and "predicted_answer" not in found and prose <= MAX_EXPLAINED,
         has_prompts=solutions is not None and problem is not None and _has_prompts(solutions, problem),
         has_repeats=repeats and expected is not None and expected.varies_within(problem) <= 0.5,
     )

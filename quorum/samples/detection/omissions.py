@@ -7,16 +7,17 @@ from typing import Any
 from quorum.answers import cluster, extract_answer, is_correct
 from quorum.answers.extract import reference_answer
 from quorum.samples.detection.inference import MAX_CHARS, NUM_GRADED, TAIL_CHARS
-from quorum.samples.detection.known_names import JUDGE, MIN_ANSWERS, Found
-from quorum.samples.detection.roles import can_be_solutions, is_gold
+from quorum.samples.detection.known_names import JUDGE, MIN_ANSWERS, Found, has_parts
+from quorum.samples.detection.roles import can_be_answers, can_be_solutions, is_flag, is_gold, is_of_another_stage
 from quorum.samples.detection.view import Column, Head, share
-from quorum.samples.fields.paths import samples_in, scope_of, value_at
+from quorum.samples.fields.paths import ELEMENTS, samples_in, scope_of, value_at
 from quorum.samples.importers.table import as_solution
 
 MIN_WRONG = 3  # answers that tell the model's texts from the data set's
 MIN_ALIKE = 0.6  # share of answers that two ways of extraction agree on
 MIN_VOTES = 0.15  # share of the samples that have the chosen answer; hardly any step before the last one has it
 NUM_RECORDS, NUM_SAMPLES = 30, 16  # that are compared with the chosen answers
+MIN_REPEATED = 0.3  # share of the lists that have the chosen answer twice; options and steps have it once
 MAX_COLUMNS = 8
 _TURNS = re.compile(r"history|round|turn|iter|loop|revis|refine|example|shot|demo")  # which depend on each other
 
@@ -47,16 +48,28 @@ def has_unread_reference(head: Head, found: Found) -> bool:
     return any(is_gold(c) and c.is_scalar and not c.has_grades and c.num_distinct > MIN_ANSWERS for c in free)
 
 
+def unread_flag(head: Head, found: Found) -> Column | None:
+    """A column that seems to hold grades, but has no name that is known for them."""
+    own = found.get("generation") or found["predicted_answer"]
+    columns = [column for column in head.columns(scope_of(own.path)) if not head.is_of_another_run(column, own)]
+    flags = (c for c in columns if is_flag(c) and c.has_grades and c not in found.values())
+    return next((flag for flag in flags if not is_of_another_stage(flag, own, columns)), None)
+
+
 def _reference(expected: Column, index: int) -> str:
     return reference_answer(expected.texts[index][-TAIL_CHARS:]) or ""
 
 
 def unread_samples(head: Head, found: Found) -> Column | None:
-    """The list of solutions from which the reading has only the vote or the chosen one, or a greedy one beside it."""
+    """The list of samples from which the reading has only the vote or the chosen one, or a greedy one beside it.
+
+    Solutions come before mere answers.
+    """
     own = found.get("generation") or found["predicted_answer"]
-    lists = (c for c in head.columns() if len(scope_of(c.path)) > len(scope_of(own.path)) and not c.is_mixed)
-    lists = (c for c in lists if not (JUDGE.search(c.name.lower()) or _TURNS.search(c.name.lower())))
+    inner = (c for c in head.columns() if len(scope_of(c.path)) > len(scope_of(own.path)) and not c.is_mixed)
+    lists = [c for c in inner if not (JUDGE.search(c.name.lower()) or _TURNS.search(c.name.lower()))]
     columns = [c for c in lists if c.prose >= 0.5 and c.is_long and can_be_solutions(c)]
+    columns += [c for c in lists if scope_of(c.path)[-1] == ELEMENTS and can_be_answers(c) and not has_parts(c)]
     for column in columns[:MAX_COLUMNS]:
         pairs = [(_texts(record, own), _texts(record, column)) for record in head.records[:NUM_RECORDS]]
         pairs = [(chosen, samples) for chosen, samples in pairs if chosen and samples]
@@ -64,11 +77,15 @@ def unread_samples(head: Head, found: Found) -> Column | None:
             continue
         if (
             own.is_long
+            and column.is_long
             and "greedy" not in own.name.lower()
             and share(chosen[0] in samples for chosen, samples in pairs) < MIN_ALIKE
         ):
             continue
         votes = [_votes_for(chosen[0], samples[:NUM_SAMPLES]) for chosen, samples in pairs]
+        is_repeated = share(sum(each) > 1 for each in votes) >= MIN_REPEATED and not all(map(all, votes))
+        if not (column.is_long or is_repeated):
+            continue
         if share(map(any, votes)) >= MIN_ALIKE and share(share(each[:-1]) for each in votes) >= MIN_VOTES:
             return column
     return None

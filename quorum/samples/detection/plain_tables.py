@@ -20,9 +20,9 @@ from quorum.samples.detection.evidence import MIN_AGREEMENT
 from quorum.samples.detection.inference import COPY, MIN_PROBLEMS, Guess, readings
 from quorum.samples.detection.known_names import OPEN, WORKED, Found, listed, named_columns, open_question
 from quorum.samples.detection.layouts import layout_of
-from quorum.samples.detection.omissions import has_unread_reference, unread_samples, unread_solutions
+from quorum.samples.detection.omissions import has_unread_reference, unread_flag, unread_samples, unread_solutions
 from quorum.samples.detection.roles import is_flag
-from quorum.samples.detection.second_opinion import SecondOpinion, second_opinion, unread_flag
+from quorum.samples.detection.second_opinion import CrossCheck, SecondOpinion
 from quorum.samples.detection.step_column import named_like_step
 from quorum.samples.detection.trial import Advice, Trial
 from quorum.samples.detection.view import MAX_ROWS, Head, share
@@ -65,6 +65,7 @@ class PlainTable:
     is_whole: bool
     is_run: bool = False
     _trials: dict[object, Trial] = dataclasses.field(default_factory=dict)
+    _checks: dict[object, CrossCheck] = dataclasses.field(default_factory=dict)
 
     @property
     def given(self) -> Mapping[str, str]:
@@ -194,7 +195,7 @@ class PlainTable:
         missed = share(bool(trial.rows[i].symbolic_correct) and not ours for i, ours in trial.grades.items())
         is_extreme = not 1 - COPY < trial.accuracy < COPY
         disagrees = share(trial.agreements) < MIN_AGREEMENT or missed > MAX_MISSED
-        return (disagrees if trial.agreements else is_extreme) or self._second_opinion(found) is not None
+        return (disagrees if trial.agreements else is_extreme) or self._better_way(found) is not None
 
     def _reads_steps(self, found: Found) -> bool:
         """Whether a list that only has a vague name, such as `parts.text`, holds steps and no samples."""
@@ -202,23 +203,49 @@ class PlainTable:
         is_vague = solutions is not None and ELEMENTS in solutions.path and solutions.names[0] in WORKED
         return is_vague and "generation" not in self.given and self.trial(found).has_steps
 
-    def _second_opinion(self, found: Found) -> SecondOpinion | None:
-        """The second opinion, unless it contradicts a `--field` of the user, or the user chose how to grade."""
-        opinion = second_opinion(self.head, found, self.trial) if self.options.grades_as_tried else None
-        is_given = opinion is not None and any(self.given.get(f, name) != name for f, name in opinion.fields.items())
-        return None if is_given else opinion
+    def columns_of(self, layout: TableLayout) -> Found:
+        return {field: self.head.column(path, layout.scope) for field, path in layout.columns.items()}
 
-    def _opinion_notes(self, found: Found) -> list[str]:
-        """A note if the file's answers or grades accept more samples than we do.
+    def cross_check(self, found: Found) -> CrossCheck | None:
+        """What the other columns say about a reading; None if nothing is graded, or the user chose how."""
+        if not (self.options.need_answers and self.options.grades_as_tried):
+            return None
+        if not (found.keys() & SOLVING and found.keys() & GRADING):
+            return None
+        key = frozenset((field, column.path) for field, column in found.items())
+        if key not in self._checks:
+            self._checks[key] = CrossCheck(self.head, found, self.options)
+        return self._checks[key]
 
-        Raises:
-            Unclear: they are probably the better ones, and the user has not settled the columns.
-        """
-        if (opinion := self._second_opinion(found)) is None:
-            return []
-        if opinion.is_better and not self._is_settled and (advice := list(self.tried(opinion.fields))):
-            raise Unclear(opinion.text, [*advice, *self._as_named(found)])
-        return [opinion.text + self._hint("To grade in that way", opinion.fields)]
+    def doubts(self, layout: TableLayout) -> list[str]:
+        """Notes on texts that were shortened, and on columns that give another accuracy than the layout."""
+        found, notes = self.columns_of(layout), []
+        if _is_read_from_texts(found) and (solutions := found["generation"]).num_shortened:
+            notes.append(
+                f"{solutions.num_shortened:,} of {len(solutions.texts):,} checked texts in "
+                f"`{shown_keys([solutions.name])}` have exactly {max(map(len, solutions.texts)):,} characters, so they "
+                "seem to be shortened. Answers that were cut away count as wrong."
+            )
+        check = self.cross_check(found)
+        for opinion, sentence in check.disagreements(is_whole=self.is_whole) if check else ():
+            needed = self._fields(Guess(found, 0))  # columns that were inferred, and would not be with other grades
+            hint = self._hint("To grade in that way", needed | opinion.fields) if opinion.fields else ""
+            notes.append(f"{sentence}{hint}" if opinion.is_about_others else f"{DISAGREEMENT} {sentence}{hint}")
+        return notes
+
+    def _better_way(self, found: Found) -> tuple[SecondOpinion, str] | None:
+        """See `CrossCheck.better_way`. None if it contradicts a `--field` of the user."""
+        check = self.cross_check(found)
+        better = check.better_way() if check else None
+        if better and any(self.given.get(field, name) != name for field, name in better[0].fields.items()):
+            return None
+        return better
+
+    def _ask_about_better_way(self, found: Found) -> None:
+        """Raise Unclear if another column has the answers that the reading lacks, unless the user has decided."""
+        better = None if self._is_settled else self._better_way(found)
+        if better and (advice := list(self.tried(better[0].fields))):
+            raise Unclear(better[1], [*advice, *self._as_named(found)])
 
     @property
     def _is_settled(self) -> bool:
@@ -242,8 +269,8 @@ class PlainTable:
             steps = shown_keys([named["generation"].name])
             self._ask_about(wholes, named, f"`{steps}` seems to hold the parts of one solution, and no samples.")
         if self._agrees(named):
-            layout, notes = self._checked(named)
-            return layout, [*notes, *self._opinion_notes(named)]
+            self._ask_about_better_way(named)
+            return self._checked(named)
         own = named.get("generation") or named["predicted_answer"]
         is_open = "expected_answer" not in self.given and bool(set(expected.names) & set(OPEN))
         name = shown_keys([expected.name])
@@ -255,10 +282,13 @@ class PlainTable:
         rivals = [reading for reading in found if 0.1 < share(reading.hits) < COPY]
         if trial.accuracy <= 1 - COPY and trial.num_problems >= MIN_PROBLEMS:
             rivals = [r for r in rivals if "expected_answer" in r.columns and not is_worked_reference(r, own)]
+            if share(reading.is_marked for reading in trial.readings.values()) > 0.5 and "generation" in named:
+                rivals = [r for r in rivals if r.solutions.path == own.path]  # a weak model is no reason for others
             self._ask_about(rivals, named, f"hardly any answer in `{shown_keys([own.name])}` equals `{name}`.")
         layout, notes = self._checked(named)
         if trial.accuracy < COPY:
-            return layout, [*notes, *self._opinion_notes(named)]
+            self._ask_about_better_way(named)
+            return layout, notes
         text = f"nearly all answers in `{shown_keys([own.name])}` equal `{name}`"
         rivals = [r for r in rivals if not covers(own.path, r.solutions.path) or r.solutions.path == own.path]
         rivals = [reading for reading in rivals if has_other_model(reading, own) or (is_open and has_gold(reading))]
@@ -286,9 +316,8 @@ class PlainTable:
         if not is_new or not any(self.tried(fields)):
             return None
         found = self._named({**self.given, **fields})
-        opinion = self._second_opinion(found)
-        if opinion and opinion.is_better and (advice := list(self.tried(fields | opinion.fields))):
-            raise Unclear(opinion.text, [*advice, *self.tried(fields)])
+        if (better := self._better_way(found)) and (advice := list(self.tried(fields | better[0].fields))):
+            raise Unclear(better[1], [*advice, *self.tried(fields)])
         layout, notes = self._checked(found, {**self.given, **fields})
         read = ", ".join(
             f"{field} from `{shown_keys([layout.names[field]])}`" for field in SHOWN[:-1] if field in layout.names
@@ -320,8 +349,10 @@ class PlainTable:
         for reading, _ in zip(usable, range(MAX_TRIED), strict=False):
             if len(advice) < MAX_ADVICE and not any(reading.hits and reading.grades_like(other) for other in shown):
                 fields = self._fields(reading)
-                opinion = self._second_opinion(self._named({**self.given, **fields}))
-                choices = [fields | opinion.fields, fields] if opinion and opinion.is_better else [fields]
+                named = self._named({**self.given, **fields})
+                choices = [] if _lacks_answers(named) else [fields]
+                if better := self._better_way(named):
+                    choices.insert(0, fields | better[0].fields)
                 if "expected_answer" in reading.columns and not any(self.tried(fields)):  # grades are then optional
                     choices = [{field: name for field, name in fields.items() if field != "symbolic_correct"}]
                 for tried in (each for choice in choices for each in self.tried(choice) if each.arguments):
@@ -366,7 +397,8 @@ class PlainTable:
             kept: dict[str, str] = {
                 field: found[field].name for field in ("problem", "expected_answer") if field in found
             }
-            wider = self._named({**self.given, **kept, "generation": samples.name})
+            role = "generation" if samples.is_long else "predicted_answer"
+            wider = self._named({**self.given, **kept, role: samples.name})
             if wider.keys() & GRADING or not self.options.need_answers:
                 own = shown_keys([(found.get("generation") or found["predicted_answer"]).name])
                 notes.append(f"Read the samples from `{shown_keys([samples.name])}`, instead of only `{own}`.")
@@ -400,5 +432,14 @@ class PlainTable:
 
     def _hint(self, lead: str, fields: Mapping[str, str]) -> str:
         """A sentence with the options for these fields, if they work; otherwise nothing."""
-        tried = self.tried({field: name for field, name in fields.items() if field not in self.given})
-        return "".join(f" {lead}, add {advice.options}." for advice in tried)
+        new = {field: name for field, name in fields.items() if self.given.get(field) != name}
+        return "".join(f" {lead}, add {advice.options}." for advice in (self.tried(new) if new else ()))
+
+
+def _is_read_from_texts(found: Found) -> bool:
+    return found.keys() >= {"generation", "expected_answer"} and "predicted_answer" not in found
+
+
+def _lacks_answers(found: Found) -> bool:
+    """Whether the answers would come from texts of which most are shortened."""
+    return _is_read_from_texts(found) and 2 * found["generation"].num_shortened > len(found["generation"].filled)

@@ -1,10 +1,11 @@
 """What a single column can be, by the words in its name and the kind of its values: solutions, references, grades."""
 
 import re
+from collections.abc import Iterable
 
 from quorum.samples.detection.known_names import JUDGE, MIN_ANSWERS, MODEL, has_parts
 from quorum.samples.detection.view import MAX_VARYING, Column, share
-from quorum.samples.fields.columns import NAMES, TEXT, plain_name
+from quorum.samples.fields.columns import GRADE_WORDS, NAMES, TEXT, plain_name
 
 GOLD = re.compile(
     r"gold|(?<![a-z])(?:gts?|refs?)(?![a-z])|ground|truth(?!ful)|referen|target|expect(?!ation)|standard|official|oracle|^want(?:ed)?$|dataset_(?:ans|sol)|(?:answer|solution)_(?:from_)?dataset|标准|参考"
@@ -42,7 +43,7 @@ def can_be_solutions(column: Column) -> bool:
         return False
     if column.names[0] in ("choices", "options", *NAMES["model"], *NAMES["sample"]) or is_gold(column):
         return False
-    if has_parts(column):
+    if has_parts(column) or column.has_verdicts or column.has_hashes:
         return False
     return not _has_questions(column) if column.prose >= 0.5 else column.is_named(MODEL) or column.is_named(ANSWER)
 
@@ -63,9 +64,58 @@ def is_from_model(column: Column) -> bool:
 
 def is_flag(column: Column) -> bool:
     """Whether a column may say which samples are correct."""
-    is_about = column.is_named(_GRADE) or _GRADE.search(_CONTAINER.sub("", column.name.lower()))
-    is_named = is_about and not column.is_named(_OTHER_FLAG)
-    return bool(is_named and column.filled) and column.is_per_sample and (column.has_grades or column.has_yes_or_no)
+    is_about = is_named_grade(column) or _GRADE.search(_CONTAINER.sub("", column.name.lower()))
+    return bool(is_about) and can_be_grades(column) and (column.has_grades or column.has_yes_or_no)
+
+
+def can_be_grades(column: Column) -> bool:
+    """Whether each sample has one of two values, and the name does not say that they are about something else."""
+    if column.is_named(_OTHER_FLAG) or not (column.filled and column.is_scalar and column.is_per_sample):
+        return False
+    return column.has_grades or column.has_yes_or_no or (column.num_distinct == 2 and not column.is_long)
+
+
+def is_named_grade(column: Column) -> bool:
+    """Whether the name of a column speaks of grades, or its values do, as "Correct" and "Wrong"."""
+    return column.is_named(_GRADE) or all(text.strip().lower() in GRADE_WORDS for text in column.texts if text)
+
+
+def can_be_answers(column: Column) -> bool:
+    """Whether each sample has a short value that is no grade, no fact, no vote and not the data set's."""
+    if column.is_named(_VOTED) or column.is_named(FACT) or is_gold(column):
+        return False
+    return column.is_per_sample and column.is_scalar and not column.has_grades and column.prose < 0.5
+
+
+def is_of_another_stage(column: Column, solutions: Column, columns: Iterable[Column]) -> bool:
+    """Whether names pair a column with other solutions, or the solutions with another column of its kind.
+
+    `initial_correct` does not grade `revised_text` if there is an `initial_text`, or a `revised_correct`.
+    """
+    own, written = words_of(column), words_of(solutions)
+    for other in columns:
+        if not _object_of(column) == _object_of(solutions) == _object_of(other):
+            continue
+        if other.path in (column.path, solutions.path) or is_gold(other) or JUDGE.search(other.name.lower()):
+            continue
+        words = words_of(other)
+        if words & written and set() < words - written < own and _are_of_one_kind(other, solutions):
+            return True
+        if words & own and set() < words - own < written and _are_of_one_kind(other, column):
+            return True
+    return False
+
+
+def _object_of(column: Column) -> list[str]:
+    return [step for step in column.path if isinstance(step, str)][:-1]
+
+
+def words_of(column: Column) -> set[str]:
+    return set(re.findall(r"[a-z]+|\d+", plain_name(column.name)))
+
+
+def _are_of_one_kind(column: Column, other: Column) -> bool:
+    return not column.is_named(FACT) and (column.has_grades, column.is_long) == (other.has_grades, other.is_long)
 
 
 def is_reward(column: Column) -> bool:
@@ -78,9 +128,7 @@ def may_be_own_answers(column: Column, problem: Column | None = None) -> bool:
     is_named = column.is_named(MODEL) or column.names[0] == "final_answer"
     if problem is not None and column.is_named(ANSWER):  # a data set has one answer for a problem
         is_named = is_named or column.varies_within(problem) > MAX_VARYING
-    if not is_named or column.is_named(_VOTED) or column.is_named(FACT) or is_gold(column):
-        return False
-    return column.is_per_sample and column.is_scalar and not column.has_grades and column.prose < 0.5
+    return is_named and can_be_answers(column)
 
 
 def asks(column: Column) -> bool:

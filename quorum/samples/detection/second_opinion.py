@@ -1,34 +1,70 @@
-"""Check a reading against what else a table knows: the model's answers, its texts, other references, and its grades.
+"""Compare a reading with everything else that a table knows about its samples, in both directions.
 
-If these accept far more samples than the reading does, it probably misses the answers: they are results of programs, or
-written in a way that Quorum does not know, or the texts are shortened.
+Each other column is taken for what its content says: two values may be grades, and short texts answers or references.
+If one of them gives another accuracy, users see both figures. It is offered instead of the reading only if it fills a
+gap, as the results of programs do, or the answers of shortened texts. A higher accuracy alone is no reason.
 """
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import cache, cached_property
+from typing import NamedTuple
 
-from quorum.answers import Reading, is_correct, is_settled
-from quorum.samples.detection.inference import COPY, MIN_PROBLEMS
+from quorum.answers import is_correct, is_settled
+from quorum.samples.detection.evidence import MAX_CHANCE, are_alike, differ, overlap_by_luck
+from quorum.samples.detection.inference import COPY, MAX_CHARS, MIN_PROBLEMS, spread
 from quorum.samples.detection.known_names import JUDGE, MODEL, NONE, Found
+from quorum.samples.detection.layouts import layout_of
 from quorum.samples.detection.roles import (
+    ANSWER,
     GOLD,
+    can_be_answers,
+    can_be_grades,
     can_be_reference,
     can_be_solutions,
-    is_flag,
     is_gold,
+    is_named_grade,
+    is_of_another_stage,
     may_be_own_answers,
 )
-from quorum.samples.detection.trial import Trial
+from quorum.samples.detection.trial import reading_of, row_of
 from quorum.samples.detection.view import Column, Head, share
+from quorum.samples.fields.columns import TRUTH_WORDS
 from quorum.samples.fields.parse import shown_keys
-from quorum.samples.fields.paths import scope_of
-from quorum.samples.importers.table import ROW_ID
+from quorum.samples.rows import ReadOptions
 
-MIN_GAP = 0.1  # between two accuracies, from which the user is told
-MIN_SAMPLES = 3  # that make up the gap
-MAX_COLUMNS = 8
+MIN_GAP = 0.1  # share of the samples that another column must decide, before users are asked
+MIN_SAMPLES = 3  # from which a share says something
+MIN_HITS = 0.1  # share of a column's values that equal the references, if it holds answers
+MIN_SENSITIVITY = 0.9  # a lenient grader still accepts right answers, and a strict one still rejects wrong ones
+MIN_LENIENT = 0.6  # share of the other samples that such a grader gets right
+MAX_COLUMNS = 8  # of each kind
+MAX_NOTES = 3
+NUM_PROBED = 40  # samples that tell whether a short column holds answers
 _CHOICE = re.compile(r"option|choice|letter|ans")
+
+
+class Verdict(NamedTuple):
+    """How one sample is graded. Grades from the file come without an answer."""
+
+    is_right: bool
+    answer: str | None = None
+    is_marked: bool = False
+    expected: str = ""
+    problem: str = ""
+
+    @property
+    def is_clearly_wrong(self) -> bool:
+        """Whether the sample marks an answer that certainly differs from the expected one."""
+        if self.is_right or not self.is_marked or self.answer is None:
+            return False
+        return are_alike(self.answer, self.expected) and is_settled(candidate=self.answer, expected=self.expected)
+
+
+Grader = Callable[[int], Verdict | None]  # by the index of a sample; None if it has no grade
+Pair = tuple[Verdict, Verdict]  # the reading's, and another
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,125 +72,264 @@ class SecondOpinion:
     """Another way to grade the same samples.
 
     Attributes:
-        fields: the `--field` options for it.
-        accuracy: the share of correct samples that it gives.
-        text: what it finds, as a sentence.
-        is_better: whether the user is asked, with this way first. Otherwise a note names it.
+        fields: the `--field` options for it; empty if there are none.
+        claim: what it finds, with `{}` for the share of correct samples.
+        is_about_others: the column holds the answers of another run or stage, and so contradicts nothing.
+        may_replace: whether users may be asked to read the file in this way.
+        may_overrule: also where the reading has clear answers, since it is the source of these, or of their references.
     """
 
+    column: Column
     fields: dict[str, str]
-    accuracy: float
-    text: str
-    is_better: bool
+    claim: str
+    grade: Grader
+    is_about_others: bool = False
+    may_replace: bool = True
+    may_overrule: bool = False
 
 
-TryOut = Callable[[Found], Trial]
+class CrossCheck:
+    """A reading of the first records of a table, and what the other columns say about it."""
 
+    def __init__(self, head: Head, found: Found, options: ReadOptions) -> None:
+        self._head, self._found, self._options = head, found, options
+        self._layout = replace(layout_of(head, found), numbers={})
+        self._own = found.get("predicted_answer") or found["generation"]
+        self._samples = head.samples(self._layout.scope)
+        self._rows = spread(len(self._samples))
+        self._grade = self._grader()
 
-def second_opinion(head: Head, found: Found, try_out: TryOut) -> SecondOpinion | None:
-    """The first other way to grade that accepts clearly more samples than the reading does; None if there is none."""
-    own = found.get("predicted_answer") or found.get("generation")
-    if own is None or "expected_answer" not in found:
+    def better_way(self) -> tuple[SecondOpinion, str] | None:
+        """An opinion that decides many samples in which the reading finds no clear answer, and a sentence on it."""
+        for opinion in self._opinions:
+            pairs = self._pairs(opinion, self._rows) if opinion.may_replace else []
+            added = [ours for ours, theirs in pairs if theirs.is_right and not ours.is_right]
+            num_lost = sum(ours.is_right and not theirs.is_right for ours, theirs in pairs)
+            if len(pairs) < MIN_PROBLEMS or len(added) - num_lost < max(MIN_SAMPLES, MIN_GAP * len(pairs)):
+                continue
+            if opinion.may_overrule or share(ours.is_clearly_wrong for ours in added) < 0.5:
+                return opinion, self._sentence(opinion, pairs, "the samples")
         return None
-    other = _by_texts if "predicted_answer" in found else _by_answers
-    for opinion in (opinion for way in (other, _by_references, _by_grades) for opinion in way(head, found, try_out)):
-        ours = try_out(found)
-        num_more = round((opinion.accuracy - ours.accuracy) * len(ours.grades))
-        if len(ours.grades) >= MIN_PROBLEMS and num_more >= max(MIN_SAMPLES, MIN_GAP * len(ours.grades)):
-            text = f"{opinion.text}, but Quorum finds {ours.accuracy:.0%} in `{shown_keys([own.name])}`."
-            return replace(opinion, text=text)
-    return None
+
+    @property
+    def is_unanimous(self) -> bool:
+        """Whether all other columns give the same accuracy on some samples."""
+        return all(_net_gain(self._pairs(opinion, self._rows)) == 0 for opinion in self._opinions)
+
+    def disagreements(self, *, is_whole: bool) -> list[tuple[SecondOpinion, str]]:
+        """The opinions that give another accuracy, each with a sentence that has both.
+
+        The grades that the reading includes are left out: they are compared on all samples, after grading.
+
+        Args:
+            is_whole: whether the file has no more records.
+        """
+        found: dict[int, tuple[SecondOpinion, str]] = {}  # the first opinion with each accuracy
+        for opinion in self._opinions:
+            some = self._pairs(opinion, self._rows)
+            if opinion.column is self._found.get("symbolic_correct") or not differ(2 * _net_gain(some), 0, len(some)):
+                continue
+            pairs = self._pairs(opinion, range(len(self._samples)))
+            if len(pairs) >= MIN_PROBLEMS and differ(_net_gain(pairs), 0, len(pairs)):
+                is_all = is_whole and len(pairs) == self._head.num_samples(self._layout.scope)
+                samples = "the samples" if is_all else f"{len(pairs):,} checked samples"
+                found.setdefault(_net_gain(pairs), (opinion, self._sentence(opinion, pairs, samples)))
+        return list(found.values())[:MAX_NOTES]
+
+    def _sentence(self, opinion: SecondOpinion, pairs: Sequence[Pair], samples: str) -> str:
+        ours, theirs = (share(pair[side].is_right for pair in pairs) for side in (0, 1))
+        claim = f"`{shown_keys([opinion.column.name])}` {opinion.claim.format(f'{theirs:.0%} of {samples}')}"
+        if "expected_answer" not in self._found:
+            return f"{claim}, but `{shown_keys([self._found['symbolic_correct'].name])}` {ours:.0%}."
+        if "predicted_answer" in self._found:
+            return f"{claim}, but the answers in `{shown_keys([self._own.name])}` give {ours:.0%}."
+        return f"{claim}, but Quorum finds {ours:.0%} in `{shown_keys([self._own.name])}`."
+
+    def _pairs(self, opinion: SecondOpinion, rows: Sequence[int]) -> list[Pair]:
+        pairs = ((self._grade(index), opinion.grade(index)) for index in rows)
+        return [(ours, theirs) for ours, theirs in pairs if ours is not None and theirs is not None]
+
+    def _grader(self, **changes: Column | None) -> Grader:
+        """Grades a sample as the commands would, with other columns for some fields."""
+        columns = {field: column.path for field, column in (self._found | changes).items() if column is not None}
+        layout = replace(self._layout, columns=columns)
+
+        @cache
+        def grade(index: int) -> Verdict | None:
+            row = row_of(layout, self._samples[index])
+            if row is None:
+                return None
+            if row.expected_answer is None:
+                return None if row.symbolic_correct is None else Verdict(row.symbolic_correct)
+            reading = reading_of(row, self._options)
+            is_right = is_correct(reading.answer, problem=row.problem, expected=row.expected_answer)
+            return Verdict(is_right, reading.answer, reading.is_marked, row.expected_answer, row.problem)
+
+        return grade
+
+    @cached_property
+    def _ours(self) -> dict[int, Verdict]:
+        return {index: verdict for index in self._rows if (verdict := self._grade(index)) is not None}
+
+    @cached_property
+    def _free(self) -> list[Column]:
+        """The columns that hold no field, and belong to no other solutions."""
+        read = {column.path for column in self._found.values()}
+        solutions = self._found.get("generation", self._own)
+        columns = (c for c in self._head.columns(self._layout.scope) if c.path not in read and not c.is_mixed)
+        return [c for c in columns if c.filled and c.is_scalar and not self._head.is_of_another_run(c, solutions)]
+
+    @cached_property
+    def _opinions(self) -> list[SecondOpinion]:
+        if "expected_answer" not in self._found:
+            return [replace(opinion, may_replace=False) for opinion in self._by_grades()]
+        return [*self._by_texts(), *self._by_answers(), *self._by_references(), *self._by_grades()]
+
+    def _by_texts(self) -> Iterator[SecondOpinion]:
+        """Our own extraction instead of the file's. Columns with Quorum's own names are never replaced."""
+        if "predicted_answer" not in self._found:
+            return
+        claim = "ends in the right answer for {}"
+        if solutions := self._found.get("generation"):
+            grade = self._grader(predicted_answer=None)
+            is_meant = solutions.name == "generation" or self._own.name == "predicted_answer"
+            if self._has_answers(solutions, grade):
+                fields = {"predicted_answer": NONE}
+                yield SecondOpinion(solutions, fields, claim, grade, may_replace=not is_meant, may_overrule=True)
+            return
+        texts = (c for c in self._free if c.is_per_sample and c.is_long and c.is_named(MODEL) and can_be_solutions(c))
+        for column in [c for c in texts if not JUDGE.search(c.name.lower())][:MAX_COLUMNS]:
+            grade = self._grader(generation=column, predicted_answer=None)
+            if self._has_answers(column, grade) and not self._is_copy(grade):
+                is_other = self._is_of_another_stage(column)
+                fields = {"generation": column.name, "predicted_answer": NONE}
+                yield SecondOpinion(column, fields, claim, grade, is_about_others=is_other, may_replace=not is_other)
+
+    def _has_answers(self, texts: Column, grade: Grader) -> bool:
+        """Whether texts state answers. Programs and shortened texts lack those that the file has."""
+        pairs = [(ours, theirs) for index, ours in self._ours.items() if (theirs := grade(index)) is not None]
+        lost = [theirs for ours, theirs in pairs if ours.is_right and not theirs.is_right]
+        if _net_gain(pairs) >= 0:
+            return True
+        return not texts.num_shortened and share(theirs.is_marked for theirs in lost) >= 0.5
+
+    def _by_answers(self) -> Iterator[SecondOpinion]:
+        """Short columns that hold the answers of these samples, or of others. The likeliest comes first."""
+        problem = self._found.get("problem") or self._found.get("id")
+        opinions = []
+        columns = [c for c in self._free if can_be_answers(c)]
+        for column in [c for c in columns if self._equals_answers(c)][:MAX_COLUMNS]:
+            grade = self._grader(predicted_answer=column)
+            follows = self._follows(grade)
+            is_named = may_be_own_answers(column, problem) or column.is_named(ANSWER)
+            if not (follows or is_named) or (not follows and self._is_copy(grade)):
+                continue
+            is_other = follows is False or self._is_of_another_stage(column)
+            fields, claim = {"predicted_answer": column.name}, "has the right answer for {}"
+            opinions.append(SecondOpinion(column, fields, claim, grade, is_other, may_replace=not is_other))
+        yield from sorted(opinions, key=lambda opinion: -self._likeness(opinion))
+        if "predicted_answer" not in self._found and self._own.prose < 0.5:  # short solutions may be answers
+            grade = self._grader(predicted_answer=self._own)
+            if _net_gain([(ours, grade(index) or ours) for index, ours in self._ours.items()]) > 0:
+                yield SecondOpinion(
+                    self._own, {"predicted_answer": self._own.name}, "is the right answer for {}", grade
+                )
+
+    def _equals_answers(self, column: Column) -> bool:
+        """Whether a column has the expected answer or ours more often than a count or an index would."""
+        verdicts = list(self._ours.items())
+        probed = [
+            (column.texts[index][:MAX_CHARS], ours) for index, ours in verdicts[:: len(verdicts) // NUM_PROBED + 1]
+        ]
+        hits = (
+            text == ours.answer or is_correct(text or None, problem=ours.problem, expected=ours.expected)
+            for text, ours in probed
+        )
+        return share(hits) >= MIN_HITS
+
+    def _follows(self, grade: Grader) -> bool | None:
+        """Whether other answers make the same clear mistakes as the samples; None if these make too few."""
+        wrong = [(ours, grade(index)) for index, ours in self._ours.items() if ours.is_clearly_wrong]
+        if len(wrong) < MIN_SAMPLES:
+            return None
+        return share(_have_same_answer(ours, theirs) for ours, theirs in wrong) >= 0.5
+
+    def _is_copy(self, grade: Grader) -> bool:
+        """Whether a column is nearly always right, like a second column of the data set."""
+        return share(theirs.is_right for theirs in filter(None, map(grade, self._rows))) >= COPY
+
+    def _likeness(self, opinion: SecondOpinion) -> float:
+        """How many answers are like ours, and of the kind of the expected ones, such as letters."""
+        pairs = self._pairs(opinion, self._rows)
+        is_alike = share(are_alike(theirs.answer, ours.expected) for ours, theirs in pairs if theirs.answer) > 0.5
+        return is_alike + share(_have_same_answer(ours, theirs) for ours, theirs in pairs)
+
+    def _is_of_another_stage(self, column: Column) -> bool:
+        solutions = self._found.get("generation", self._own)
+        return is_of_another_stage(column, solutions, self._head.columns(self._layout.scope))
+
+    def _by_references(self) -> Iterator[SecondOpinion]:
+        """Other columns of the data set that the answers fit, such as the letter of a choice next to its text."""
+        for column in list(filter(_is_short_reference, self._free))[:MAX_COLUMNS]:
+            grade = self._grader(expected_answer=column, symbolic_correct=None)
+            fields = {"expected_answer": column.name}
+            opinion = SecondOpinion(column, fields, "equals the answer of {}", grade, may_overrule=True)
+            pairs = self._pairs(opinion, self._rows)
+            num_problems = len({(ours.problem, ours.expected) for ours, _ in pairs})
+            if num_problems >= MIN_PROBLEMS and 2 * _net_gain(pairs) > -sum(ours.is_right for ours, _ in pairs):
+                yield opinion
+
+    def _by_grades(self) -> Iterator[SecondOpinion]:
+        """Columns with two values that their name or their content shows to be grades."""
+        read = self._found.get("symbolic_correct")
+        columns = [c for c in self._free if can_be_grades(c) and not self._is_of_another_stage(c)]
+        for column in [read, *columns] if read and "expected_answer" in self._found else columns:
+            is_named = column is read or is_named_grade(column)
+            grades = {text: TRUTH_WORDS.get(text.strip().lower()) for text in set(column.texts)}
+            is_plain = any(grade is not None for grade in grades.values())
+            fields = {"expected_answer": NONE, "symbolic_correct": column.name}
+            if not (is_named and is_plain):
+                accepted = self._accepting_value(column)
+                if accepted is None:
+                    continue
+                fields = fields if grades[accepted] else {}
+                grades = {text: text == accepted for text in grades if text}
+            elif column.num_distinct == 1 and "correct" not in column.name.lower():
+                continue  # it may only say that no request failed, as `success` does
+            verdicts = [None if grades.get(text) is None else Verdict(bool(grades[text])) for text in column.texts]
+            yield SecondOpinion(column, fields, "calls {} correct", verdicts.__getitem__, may_replace=bool(fields))
+
+    def _accepting_value(self, column: Column) -> str | None:
+        """The value that means "correct", if a column tells right samples from wrong ones as graders do.
+
+        A column such as `has_box` or `is_short` also goes with the grades, but has the same value for most of both.
+        """
+        if column.num_distinct != 2:
+            return None
+        right = [column.texts[index] for index, ours in self._ours.items() if ours.is_right]
+        wrong = [column.texts[index] for index, ours in self._ours.items() if ours.is_marked and not ours.is_right]
+        if not right or not wrong:
+            return None
+        accepted = Counter(right).most_common(1)[0][0]
+        rates = share(text == accepted for text in right), share(text != accepted for text in wrong)
+        ours = [True] * len(right) + [False] * len(wrong)
+        is_luck = overlap_by_luck(ours, [text == accepted for text in (*right, *wrong)]) >= MAX_CHANCE
+        least = MIN_LENIENT if column.has_grades or column.has_yes_or_no else MIN_SENSITIVITY
+        return accepted if accepted and min(rates) >= least and max(rates) >= MIN_SENSITIVITY and not is_luck else None
 
 
-def _by_answers(head: Head, found: Found, try_out: TryOut) -> Iterator[SecondOpinion]:
-    """The column of answers that is most like those in the solutions. Short solutions may be answers themselves."""
-    solutions, problem = found["generation"], found.get("problem") or found.get("id")
-    free = (column for column in head.columns(scope_of(solutions.path)) if column not in found.values())
-    columns = [c for c in free if may_be_own_answers(c, problem) or _is_plain_answer(c, found)][:MAX_COLUMNS]
-    columns += [solutions] * (solutions.prose < 0.5)
-    trials = {column.name: try_out(found | {"predicted_answer": column}) for column in columns}
-    trials = {name: trial for name, trial in trials.items() if trial.accuracy < COPY}
-    for name in sorted(trials, key=lambda name: -_likeness(try_out(found), trials[name]))[:1]:
-        accuracy = trials[name].accuracy
-        text = f"`{shown_keys([name])}` has the right answer for {accuracy:.0%} of the samples"
-        yield SecondOpinion({"predicted_answer": name}, accuracy, text, is_better=True)
+def _net_gain(pairs: Sequence[Pair]) -> int:
+    """How many more samples the other side accepts."""
+    return sum(theirs.is_right - ours.is_right for ours, theirs in pairs)
 
 
-def _is_plain_answer(column: Column, found: Found) -> bool:
-    """Whether a column is the short `answer` next to a `target`, and so may be the model's."""
-    is_short = column.is_scalar and column.is_per_sample and not column.has_sentences
-    return column.name == "answer" and is_short and is_gold(found["expected_answer"])
-
-
-def _by_texts(head: Head, found: Found, try_out: TryOut) -> Iterator[SecondOpinion]:
-    """Our own extraction instead of the file's. Columns with Quorum's own names only get a note."""
-    if solutions := found.get("generation"):
-        accuracy = try_out({field: c for field, c in found.items() if field != "predicted_answer"}).accuracy
-        text = f"`{shown_keys([solutions.name])}` ends in the right answer for {accuracy:.0%} of the samples"
-        is_meant = solutions.name == "generation" or found["predicted_answer"].name == "predicted_answer"
-        yield SecondOpinion({"predicted_answer": NONE}, accuracy, text, is_better=not is_meant)
-        return
-    texts = (c for c in head.columns() if c.is_long and (c.is_named(MODEL) or c.varies_within(None) > 0.5))
-    kept = {field: found[field].path for field in ("id", ROW_ID, "problem", "expected_answer") if field in found}
-    for column in [c for c in texts if can_be_solutions(c) and not JUDGE.search(c.name.lower())][:MAX_COLUMNS]:
-        beside = {field: head.column(path, scope_of(column.path)) for field, path in kept.items()}
-        if column.path not in kept.values() and (accuracy := try_out(beside | {"generation": column}).accuracy) < COPY:
-            text = f"`{shown_keys([column.name])}` ends in the right answer for {accuracy:.0%} of the samples"
-            yield SecondOpinion({"generation": column.name, "predicted_answer": NONE}, accuracy, text, is_better=True)
-
-
-def _by_references(head: Head, found: Found, try_out: TryOut) -> Iterator[SecondOpinion]:
-    """Other columns of the data set, such as the letter of the right choice next to its text."""
-    own = found.get("generation") or found["predicted_answer"]
-    columns = [c for c in head.columns(scope_of(own.path)) if c not in found.values() and _is_short_reference(c)]
-    for column in columns[:MAX_COLUMNS] if try_out(found).num_problems >= MIN_PROBLEMS else ():
-        accuracy = try_out(found | {"expected_answer": column}).accuracy
-        text = f"`{shown_keys([column.name])}` equals the answer of {accuracy:.0%} of the samples"
-        yield SecondOpinion({"expected_answer": column.name}, accuracy, text, is_better=True)
+def _have_same_answer(ours: Verdict, theirs: Verdict | None) -> bool:
+    if theirs is None or ours.answer is None:
+        return False
+    return is_correct(theirs.answer, problem=ours.problem, expected=ours.answer)
 
 
 def _is_short_reference(column: Column) -> bool:
     is_named = is_gold(column) and not column.is_named(MODEL) and (column.is_named(GOLD) or column.is_named(_CHOICE))
-    is_short = is_named and column.is_scalar and not column.is_long and not column.has_grades
+    is_short = is_named and not column.is_long and not column.has_grades
     return is_short and column.num_distinct > 1 and can_be_reference(column)
-
-
-def _by_grades(head: Head, found: Found, try_out: TryOut) -> Iterator[SecondOpinion]:
-    """The file's grades. If all are true, they may only say that no request failed, as `success` does."""
-    flag = found.get("symbolic_correct") or unread_flag(head, found)
-    if flag is not None and (flag.num_distinct > 1 or "correct" in flag.name.lower()):
-        trial = try_out(found | {"symbolic_correct": flag})
-        grades = {index: bool(trial.rows[index].symbolic_correct) for index in trial.grades}
-        accuracy = share(grades.values())
-        text = f"`{shown_keys([flag.name])}` calls {accuracy:.0%} of the samples correct"
-        fields = {"expected_answer": NONE, "symbolic_correct": flag.name}
-        yield SecondOpinion(fields, accuracy, text, is_better=_are_credible(trial, grades))
-
-
-def _likeness(ours: Trial, theirs: Trial) -> float:
-    """The share of the answers that we find in the solutions which another column has too; ties go by accuracy."""
-    pairs = ((reading.answer, theirs.readings.get(index, Reading(None))) for index, reading in ours.readings.items())
-    equal = (is_correct(other.answer, problem="", expected=answer) for answer, other in pairs if answer is not None)
-    return share(equal) + theirs.accuracy / 10
-
-
-def _are_credible(ours: Trial, theirs: Mapping[int, bool]) -> bool:
-    """Whether other grades mostly add samples whose answers we could only guess, or could not compare.
-
-    A column that accepts answers which are clearly marked and wrong says something else, such as that a request
-    succeeded. If we find hardly any correct sample, the marks or the references are in doubt too.
-    """
-    added = [index for index, grade in ours.grades.items() if theirs.get(index) and not grade]
-    return ours.accuracy < share(theirs.values()) / 3 or share(_is_certain(ours, index) for index in added) < 0.5
-
-
-def _is_certain(trial: Trial, index: int) -> bool:
-    reading, expected = trial.readings[index], trial.rows[index].expected_answer
-    return reading.is_marked and is_settled(candidate=reading.answer or "", expected=expected or "")
-
-
-def unread_flag(head: Head, found: Found) -> Column | None:
-    """A column that seems to hold grades, but has no name that is known for them."""
-    own = found.get("generation") or found["predicted_answer"]
-    columns = (column for column in head.columns(scope_of(own.path)) if not head.is_of_another_run(column, own))
-    return next((c for c in columns if is_flag(c) and c.has_grades and c not in found.values()), None)

@@ -101,7 +101,8 @@ def _tables(value: Mapping[str, Any]) -> Iterator[tuple[str, Records]]:
         if isinstance(part, list):
             records = [_row(record) for record in part] if all(isinstance(record, dict) for record in part) else None
         else:
-            records = _by_column(part) or _split(part) or _side_by_side(part, of_objects=False) or _by_name(part)
+            records = _by_column(part) or _split(part) or _side_by_side(part, of_objects=False)
+            records = records or _by_problem_and_model(part) or _by_name(part)
         if records:
             yield place, records
 
@@ -176,6 +177,27 @@ def _split(value: dict[str, Any]) -> Records | None:
     if not isinstance(columns, list) or not isinstance(data, list) or not all(isinstance(row, list) for row in data):
         return None
     return [dict(zip(map(str, columns), row, strict=False)) for row in data]
+
+
+def _by_problem_and_model(value: dict[str, Any]) -> Records | None:
+    """The samples of `{"task-1": {"model-a": [sample, ...], ...}, ...}`.
+
+    All lists under a key must have one question. Otherwise the keys may be runs, and the lists their data sets.
+    """
+    records: Records = []
+    for key, models in value.items():
+        if not isinstance(models, dict) or not all(isinstance(samples, list) for samples in models.values()):
+            return None
+        samples = [(model, sample) for model, listed in models.items() for sample in listed]
+        if not all(isinstance(sample, dict) for _, sample in samples):
+            return None
+        columns = {column_named(NAMES["problem"], sample) for _, sample in samples}
+        if len(columns) > 1 or None in columns:
+            return None
+        if len({str(sample[column]) for _, sample in samples for column in columns}) > 1:
+            return None
+        records += [{"model": model, **sample, "id": key} for model, sample in samples]
+    return records if any(len(models) > 1 for models in value.values()) else None
 
 
 def _by_name(value: dict[str, Any]) -> Records | None:

@@ -12,7 +12,9 @@ from quorum.errors import IN_MEMORY, RowError
 from quorum.samples.detection.inference import MIN_PROBLEMS, spread
 from quorum.samples.detection.view import share
 from quorum.samples.fields.parse import shown, shown_keys
+from quorum.samples.fields.paths import Sample
 from quorum.samples.importers.base import Numbering, Origin, Rows
+from quorum.samples.importers.table import TableLayout
 from quorum.samples.rows import DEFAULT_OPTIONS, ReadOptions, Row, ScoreConverter
 
 Examples = tuple[tuple[str, str, str], ...]
@@ -103,11 +105,7 @@ class Trial:
     @cached_property
     def readings(self) -> dict[int, Reading]:
         """What some rows answer, by their index."""
-        rows = ((index, self.rows[index]) for index in spread(len(self.rows)))
-        return {
-            index: Reading(row.own_answer, is_marked=True) if row.is_extracted else self._options.read_solution(row)
-            for index, row in rows
-        }
+        return {index: reading_of(self.rows[index], self._options) for index in spread(len(self.rows))}
 
     def _graded(self) -> Iterator[tuple[int, bool]]:
         for index in spread(len(self.rows)):
@@ -155,6 +153,7 @@ class Trial:
         )
         result = f"{_counted(len(self.rows), 'sample')} of {_counted(self.num_problems, 'problem')}"
         result += f", about {self.accuracy:.0%} correct" if self.grades else ""
+        result += f" in {len(self.grades)} of them" if 0 < len(self.grades) < len(self.rows) else ""
         result += "" if is_whole and self.is_whole else ", at the start of the file"
         return Advice(tuple(needed), result, examples)
 
@@ -171,6 +170,20 @@ class Trial:
             for row, ours in pairs
             if None not in (row.symbolic_correct, row.expected_answer)
         ]
+
+
+def reading_of(row: Row, options: ReadOptions) -> Reading:
+    """What a row answers: what the file says, or else what its text does."""
+    return Reading(row.own_answer, is_marked=True) if row.is_extracted else options.read_solution(row)
+
+
+def row_of(layout: TableLayout, sample: Sample) -> Row | None:
+    """One sample of a table as a row without an id and a score of its own; None if it is refused."""
+    try:
+        fields = layout.convert_sample(sample, Origin(IN_MEMORY, 1, 0, _RAW_SCORES, Numbering()))
+        return Row.model_validate({**fields, "reward_model_score": None})
+    except ValueError:
+        return None
 
 
 def _counted(number: int, noun: str) -> str:

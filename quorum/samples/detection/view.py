@@ -28,6 +28,12 @@ MAX_ROWS = 800
 MIN_PER_RECORD = 8  # samples that a record contributes, if it has them
 MAX_VARYING = 0.2  # share of problems whose samples differ in something that they should share
 MAX_ANSWER = 60  # characters; longer texts are solutions
+MIN_SHORTENED, MIN_SHORTENED_CHARS = 3, 100  # texts of one length, and that length
+_VERDICT = re.compile(
+    r"\b(?:verdict|judge?ment|grade|final decision)\b\W{1,12}(?:is\W+)?(?:true|false|(?:in)?correct|wrong|yes|no)\b",
+    re.IGNORECASE,
+)
+_HASH = re.compile(r"[0-9a-f-]{32,}")
 _PLURAL = re.compile(r"(?:s|correct)$", re.IGNORECASE)
 _WRAPPERS = (*TEXT, "message", "messages", "body", "turns", "parts", "user", "assistant")  # say little about a value
 
@@ -160,6 +166,27 @@ class Column:
         texts = [text for text in self.texts if text]
         return share(len(reference_answer(text) or "") > MAX_ANSWER for text in texts[:: len(texts) // 50 + 1]) > 0.5
 
+    @cached_property
+    def num_shortened(self) -> int:
+        """The number of different texts that end at the greatest length without marking an answer; 0 if they are few."""
+        size = max(map(len, self.texts), default=0)
+        longest = list({text for text in self.texts if len(text) == size})
+        if size < MIN_SHORTENED_CHARS or len(longest) < max(MIN_SHORTENED, self.num_distinct / 20):
+            return 0
+        if share(extract_answer(text, last_number=False) is not None for text in longest[:20]) > 0.5:
+            return 0
+        return sum(len(text) == size for text in self.texts)
+
+    @property
+    def has_hashes(self) -> bool:
+        return all(_HASH.fullmatch(text) for text in self.texts if text)
+
+    @cached_property
+    def has_verdicts(self) -> bool:
+        """Whether nearly all texts pass a verdict, as the replies of a judge do."""
+        texts = [text for text in self.texts[:20] if text]
+        return share(_VERDICT.search(f"{text[:300]} {text[-1000:]}") is not None for text in texts) > 0.7
+
     def varies_within(self, other: "Column | None") -> float:
         """The share of groups in which it has several values. Groups share the other's value, or else a record."""
         return share(len(set(group)) > 1 for group in self._groups(other) if len(group) > 1)
@@ -205,13 +232,21 @@ class Head:
     def column(self, path: Steps, scope: Steps | None = None) -> Column:
         """A path's value for each sample of a scope; by default, all values that the path leads to."""
         scope = scope_of(path) if scope is None else scope
+        if (path, scope) not in self._columns:
+            self._columns[path, scope] = Column(path, self.samples(scope))
+        return self._columns[path, scope]
+
+    def samples(self, scope: Steps) -> list[Sample]:
+        """The rows of the view: some samples of each record."""
         if scope not in self._samples:
             size = max(MIN_PER_RECORD, MAX_ROWS // len(self.records))
             samples = (itertools.islice(samples_in(record, scope), size) for record in self.records)
             self._samples[scope] = list(itertools.islice(itertools.chain.from_iterable(samples), MAX_ROWS))
-        if (path, scope) not in self._columns:
-            self._columns[path, scope] = Column(path, self._samples[scope])
-        return self._columns[path, scope]
+        return self._samples[scope]
+
+    def num_samples(self, scope: Steps) -> int:
+        """The number of all samples in the records, also of those that the view leaves out."""
+        return sum(1 for record in self.records for _ in samples_in(record, scope))
 
     def is_of_another_run(self, column: Column, solutions: Column) -> bool:
         """Whether a column belongs to other solutions: `b.ok` does not grade `a.text` if there is an `a.ok`."""

@@ -107,6 +107,12 @@ GRADE_WORDS = {
 # Rules give 1 or 100 for the right answer, and a little for a wrong one in the right form.
 REWARDS = {"100": True, "100.0": True, "0.1": False, "0.2": False, "-0.5": False}
 _GRADES = {"true", "false", "0", "1", "0.0", "1.0", "-1", "-1.0", *GRADE_WORDS}
+TRUTH_WORDS = {
+    **GRADE_WORDS,
+    **REWARDS,
+    **dict.fromkeys(("true", "yes", "1", "1.0"), True),
+    **dict.fromkeys(("false", "no", "0", "0.0", "-1", "-1.0"), False),
+}
 
 
 def are_grades(values: Iterable[Any]) -> bool:

@@ -40,6 +40,7 @@ CONTEXTS = (*_IMAGES, "table", "passage", "context")
 UNNUMBERED = 100_000  # first number of samples that lack one in a table with numbers, as failed requests do
 REASONING = ("reasoning_content", "thinking", "thinking_content")  # kept apart from the reply
 MAX_PART = 100  # characters of an answer in a list
+_WORDS = re.compile(r"[A-Za-z]{2,30}(?:[ -][A-Za-z]{2,30})?")
 _MARKED = re.compile(r"\s*(?:####|<answer>|(?:the |my |final )*answer\b|A:)", re.IGNORECASE)
 
 
@@ -135,6 +136,7 @@ class TableLayout:
         columns: field -> path. The solutions, or else the predicted answers, decide which samples a record has.
         numbers: name -> path of further numbers about a sample, such as a second score.
         has_bare_numbers: whether a solution may be a number, as it always may in a spreadsheet.
+        has_bare_answers: whether the solutions are mere answers, so that a word on its own is an answer too.
         has_prompts: whether the solutions begin with their prompts, which are then left out.
         has_repeats: whether rows with the same text are known to be samples of one problem. Another expected answer is
             then a mistake, and otherwise the sign of another problem.
@@ -144,6 +146,7 @@ class TableLayout:
     columns: Mapping[str, Steps]
     numbers: Mapping[str, Steps] = field(default_factory=dict)
     has_bare_numbers: bool = False
+    has_bare_answers: bool = False
     has_prompts: bool = False
     has_repeats: bool = False
     unread: tuple[str, ...] = ()
@@ -186,6 +189,10 @@ class TableLayout:
                 if own is None:
                     own = origin.next_sample(problem_id) + UNNUMBERED * ("sample" in self.columns)
                 yield _row(found, problem_id, own, origin)
+
+    def convert_sample(self, sample: Sample, origin: Origin) -> Fields:
+        """The row of one sample, apart from its problem and the other samples. Raises ValueError like `convert`."""
+        return _row(TableRecord.model_validate(self._fields(sample)), "sample", 0, origin)
 
     def is_foreign(self, record: Mapping[str, Any]) -> bool:
         """Whether a record has neither solutions nor what they are graded by, like a summary of the run."""
@@ -231,6 +238,8 @@ class TableLayout:
             fields["generation"] = text[prompt_length(text, str(question_text(fields.get("problem")) or "")) :]
         elif isinstance(text := fields.get("generation"), str):
             fields["generation"] = text if (reply := without_prompt(text)) is text else reply.lstrip()
+        if self.has_bare_answers and _is_answer_in_words(fields):
+            fields["predicted_answer"] = fields["generation"]
         if "reasoning" not in fields and (key := column_named(REASONING, fields)) and isinstance(fields[key], str):
             fields["reasoning"] = fields[key]
         if self.scope and (found := options_of(self._around_problem(sample))):
@@ -253,6 +262,13 @@ class TableLayout:
         paths = (path for name, path in self.columns.items() if name != "num_generated_tokens")
         own = (path[size] for path in paths if path[:size] == self.scope and len(path) == size + 1)
         return frozenset((*own, *NAMES, ROW_ID, "seed", "temperature"))
+
+
+def _is_answer_in_words(fields: Fields) -> bool:
+    """Whether a finished solution is only a word or two, such as `east`. Numbers and formulas are extracted."""
+    text = fields.get("generation")
+    is_finished = fields.get("finish_reason") not in ("length", "error")
+    return is_finished and isinstance(text, str) and _WORDS.fullmatch(text.strip()) is not None
 
 
 def _has_context(record: TableRecord) -> bool:

@@ -308,7 +308,7 @@ def test_asks_if_the_files_grades_accept_answers_that_we_only_guess(tmp_path: Pa
 def test_grades_that_accept_clearly_wrong_answers_are_only_mentioned(tmp_path: Path) -> None:
     samples = grade_samples(save(tmp_path, [row | {"success": number > 0} for number, row in enumerate(PLAIN)]))
     assert summary(samples) == (12, 48, ACCURACY)
-    assert samples.counts.notes[0].startswith("`success` calls 98% of the samples correct")
+    assert "`success` calls 98% of the samples correct" in samples.counts.notes[0]
 
 
 def test_each_printed_command_has_all_options_that_the_file_needs(tmp_path: Path, capsys) -> None:
