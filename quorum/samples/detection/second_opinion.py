@@ -226,7 +226,8 @@ class CrossCheck:
                 continue
             is_other = follows is False or self._is_of_another_stage(column)
             fields, claim = {"predicted_answer": column.name}, "has the right answer for {}"
-            opinions.append(SecondOpinion(column, fields, claim, grade, is_other, may_replace=not is_other))
+            is_second = "predicted_answer" in self._found
+            opinions.append(SecondOpinion(column, fields, claim, grade, is_other or is_second, not is_other))
         yield from sorted(opinions, key=lambda opinion: -self._likeness(opinion))
         if "predicted_answer" not in self._found and self._own.prose < 0.5:  # short solutions may be answers
             grade = self._grader(predicted_answer=self._own)

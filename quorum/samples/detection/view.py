@@ -168,7 +168,7 @@ class Column:
 
     @cached_property
     def num_shortened(self) -> int:
-        """The number of different texts that end at the greatest length without marking an answer; 0 if they are few."""
+        """The number of texts that end at the greatest length, if many different ones do so without an answer."""
         size = max(map(len, self.texts), default=0)
         longest = list({text for text in self.texts if len(text) == size})
         if size < MIN_SHORTENED_CHARS or len(longest) < max(MIN_SHORTENED, self.num_distinct / 20):

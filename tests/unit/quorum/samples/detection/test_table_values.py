@@ -313,7 +313,7 @@ def test_the_tokens_of_an_answer_are_no_samples(tmp_path: Path) -> None:
     rows = nested(lambda q, gold, given: {"question": q, "answer": gold, "tokens": [{"pred_before": g} for g in given]})
     with pytest.raises(InputError) as error:
         grade_samples(save(tmp_path, rows))
-    assert "--field" not in str(error.value)
+    assert "=tokens" not in str(error.value)
 
 
 def test_the_answers_of_one_sample_are_not_the_expected_answer(tmp_path: Path, capsys) -> None:
