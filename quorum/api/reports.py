@@ -15,6 +15,7 @@ from quorum.api.sample_data import (
     check_options,
     grade_samples,
     listed,
+    paths_or_records,
     with_options,
 )
 from quorum.api.training_runs import follow_run
@@ -38,11 +39,14 @@ from quorum.reranking.report.figures import accuracy_by_samples, accuracy_by_ste
 from quorum.reranking.report.folder import write_folder
 from quorum.reranking.report.markdown import report_blocks, to_markdown
 from quorum.reranking.report.report import Report, build_report, estimate_all
-from quorum.reranking.report.reranker import measure_reranker
+from quorum.reranking.report.reranker import MeasuredReranker, measure_reranker
 from quorum.reranking.report.rounds import FIRST_ROUND_ONLY, first_round, round_gains
 from quorum.reranking.report.runs import Run, graded_run, report_file, reported_run
+from quorum.reranking.report.training.mismatches import ListedMismatch
 from quorum.reranking.stopping.replay import stopping_report
 from quorum.reranking.strategies import ALIASES, DEFAULT_K, DEFAULT_KS, DEFAULT_TOP_N, DEFAULT_TOP_NS
+from quorum.samples.formats.run_folder import Selection
+from quorum.samples.formats.sources import chosen_files
 from quorum.samples.write import atomic_file, write_parts
 
 if TYPE_CHECKING:
@@ -51,6 +55,7 @@ if TYPE_CHECKING:
 MIB = 2**20
 VERSIONED = ("quorum-math", "numpy", "scipy")  # packages that the numbers depend on
 MAX_MODELS = 20  # named in a report
+NO_RERANKER_FOR_STEPS = "The learned reranker is left out: it learns from one step, and the last has too few problems."
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -68,6 +73,7 @@ class SampleReport(Report):
     samples: GradedSamples
     estimates: tuple[Estimate, ...]
     trained: CrossValidation | None = None
+    _mismatches: tuple[ListedMismatch, ...] = ()  # for the page
 
     def to_pandas(self) -> "DataFrame":
         """One row per metric, such as `Maj1@13`, with its value and 95% interval as fractions."""
@@ -79,7 +85,14 @@ class SampleReport(Report):
         Raises:
             InputError: the folder cannot be written to.
         """
-        write_folder(Path(folder), self, graded=self.samples.graded, estimates=self.estimates, reranker=self.trained)
+        write_folder(
+            Path(folder),
+            self,
+            graded=self.samples.graded,
+            estimates=self.estimates,
+            reranker=self.trained,
+            mismatches=self._mismatches,
+        )
 
     def as_dict(self) -> dict[str, Any]:
         """The content of report.json."""
@@ -151,7 +164,8 @@ def report(
 ) -> SampleReport:
     """Measure the accuracy of single samples, majority voting and reranking.
 
-    For a training run, `training` has the accuracy and reward of each step, and all else describes the last step.
+    For a training run, `training` has the accuracy and reward of each step, and all else describes the last step,
+    or the last few if they have few problems.
 
     Args:
         data: samples with expected answers. One or more paths, a list of dicts, a pandas DataFrame or a
@@ -170,69 +184,122 @@ def report(
         InputError: the data cannot be read, or a problem has no expected answer.
     """
     check_options(report, options)
-    with RunRows((options.get("fields") or {}).get("reward")) as run:
+    ks, top_ns = sorted(set(listed(k))), sorted(set(listed(top_n)))
+    page_bytes = round(page_mb * MIB)
+
+    # 1. Read the samples, group the equivalent answers of each problem, and grade them. A training run goes by step.
+    data, selection = _without_other_files(data)
+    reward_field = (options.get("fields") or {}).get("reward")
+    limit = options.pop("limit", None)  # counts in every step
+    with RunRows(reward_field, limit=limit) as run_rows:
         samples = grade_samples(
             data,
-            page_bytes=sys.maxsize if selectors_need_texts() else round(page_mb * MIB),
+            page_bytes=sys.maxsize if selectors_need_texts() else page_bytes,
             excerpts=True,
             checksums=checksums,
             progress=progress,
             allow_rounds=True,
-            run=run,
+            run=run_rows,
             **options,
         )
-        training = follow_run(run, samples, min_samples=min_samples, seed=seed)
+        run = follow_run(run_rows, samples, min_samples=min_samples, page_bytes=page_bytes, seed=seed)
+
+    # 2. Keep what the estimates hold for: problems with enough samples, and samples that are independent.
+    warnings = samples.warnings
     graded, num_excluded = with_enough_samples(samples.graded, min_samples)
     num_unused = samples.graded.num_samples - graded.num_samples
+    reading = samples.reading.without(num_unused, f"of problems with fewer than {min_samples}")
     rounds = round_gains(graded.problems, seed=seed) if graded.has_rounds else ()
-    graded = replace(graded, problems=tuple(map(first_round, graded.problems))) if rounds else graded
-    if progress:
-        print(f"estimating on {counted(len(graded.problems), 'problem')}", file=sys.stderr, flush=True)
-    settings: dict[str, Any] = {"ks": sorted(set(listed(k))), "top_ns": sorted(set(listed(top_n))), "seed": seed}
-    estimates = estimate_all(graded, **settings)
-    reranker = measure_reranker(graded.problems, estimates, seed=seed)
-    warnings = samples.warnings + [FIRST_ROUND_ONLY] * bool(rounds)
+    if rounds:
+        graded = replace(graded, problems=tuple(map(first_round, graded.problems)))
+        warnings.append(FIRST_ROUND_ONLY)
     if num_excluded:
         warnings.append(f"Left out {counted(num_excluded, 'problem')} with fewer than {min_samples} samples.")
+    samples = replace(samples, graded=graded, reading=reading)
+
+    # 3. Estimate for each problem how often one sample, the vote, each strategy and a learned reranker are right.
+    if progress:
+        print(f"estimating on {counted(len(graded.problems), 'problem')}", file=sys.stderr, flush=True)
+    estimates = estimate_all(graded, ks=ks, top_ns=top_ns, seed=seed)
+    if len(run_rows.described_steps) > 1:
+        reranker = MeasuredReranker(note=NO_RERANKER_FOR_STEPS)
+    else:
+        reranker = measure_reranker(graded.problems, estimates, seed=seed)
+    stopping_rules = stopping_report(graded.problems, ks=ks, top_ns=top_ns, seed=seed) if stopping else None
+
+    # 4. Average over the problems, and test the differences.
+    source = _source(
+        samples, options, limit=limit, selection=selection, num_excluded=num_excluded, has_page=page_mb > 0
+    )
     result = build_report(
         graded,
         estimates,
         policy=samples.policy,
+        ks=ks,
+        top_ns=top_ns,
+        seed=seed,
         extraction=samples.extraction,
-        source={
-            "files": list(samples.files),
-            "importers": samples.counts.importers,
-            "models": _models(graded),
-            "num_rows": graded.num_rows,
-            "num_bad_rows": samples.counts.num_bad_rows,
-            "num_duplicate_rows": samples.counts.num_duplicates,
-            "num_excluded_problems": num_excluded,
-            "num_unlabelled_problems": graded.num_unlabelled,
-            "num_nan_scores": graded.num_nan_scores,
-            "num_gradings_given": graded.num_claims,
-            "num_gradings_that_differ": graded.num_disagreements,
-            "num_texts_not_kept": graded.num_dropped_texts if page_mb else 0,
-            "limit": options.get("limit"),
-            **({"references": str(options["references"])} if options.get("references") else {}),
-            "judge": None if graded.judged is None else asdict(graded.judged),
-            **samples.extraction,
-            "versions": {name: _version(name) for name in VERSIONED},
-        },
+        source=source,
         warnings=warnings,
-        stopping=stopping_report(graded.problems, **settings) if stopping else None,
+        reading=reading,
+        training=run.progress,
+        rounds=rounds,
         reranker=reranker,
-        **settings,
+        stopping=stopping_rules,
+        scores_only_rank=options.get("score") is not None,
     )
-    reading = samples.reading.without(num_unused, f"of problems with fewer than {min_samples}")
-    result = replace(result, reading=reading, rounds=rounds, training=training)
-    if options.get("score") is not None:
-        result = replace(result, score_quality=None)  # such a number ranks samples, but is not P(correct)
     return SampleReport(
         **_field_values(result, Report),
-        samples=replace(samples, graded=graded, reading=reading),
+        samples=samples,
         estimates=(*estimates, *reranker.estimates),
         trained=reranker.validation,
+        _mismatches=run.mismatches,
     )
+
+
+def _without_other_files(data: SampleData) -> tuple[SampleData, Selection]:
+    """The data with each folder replaced by its files of samples, and how these were chosen."""
+    paths, records = paths_or_records(data)
+    if not paths:
+        return records, Selection([])
+    selection = chosen_files(paths, may_choose=True)
+    return selection.files, selection
+
+
+def _source(
+    samples: GradedSamples,
+    options: SampleOptions,
+    *,
+    limit: int | None,
+    selection: Selection,
+    num_excluded: int,
+    has_page: bool,
+) -> dict[str, Any]:
+    """What a report records about its input: `source` in report.json."""
+    graded = samples.graded
+    source: dict[str, Any] = {
+        "files": list(samples.files),
+        "importers": samples.counts.importers,
+        "models": _models(graded),
+        "num_rows": graded.num_rows,
+        "num_bad_rows": samples.counts.num_bad_rows,
+        "num_duplicate_rows": samples.counts.num_duplicates,
+        "num_excluded_problems": num_excluded,
+        "num_unlabelled_problems": graded.num_unlabelled,
+        "num_nan_scores": graded.num_nan_scores,
+        "num_gradings_given": graded.num_claims,
+        "num_gradings_that_differ": graded.num_disagreements,
+        "num_texts_not_kept": graded.num_dropped_texts if has_page else 0,
+        "limit": limit,
+    }
+    if selection.skipped:
+        source["skipped"] = list(map(asdict, selection.skipped))
+    if selection.pooled:
+        source["pooled"] = selection.pooled
+    if options.get("references"):
+        source["references"] = str(options["references"])
+    source["judge"] = None if graded.judged is None else asdict(graded.judged)
+    return source | samples.extraction | {"versions": {name: _version(name) for name in VERSIONED}}
 
 
 @explained_imports()

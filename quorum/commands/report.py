@@ -4,7 +4,6 @@ import argparse
 import sys
 from pathlib import Path
 
-from quorum.api.sample_data import sample_files
 from quorum.commands.files import check_folder, check_not_read
 from quorum.commands.options import (
     add_estimate_arguments,
@@ -17,6 +16,7 @@ from quorum.commands.options import (
     sample_options,
 )
 from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS
+from quorum.samples.formats.sources import chosen_files
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -50,11 +50,10 @@ def run(args: argparse.Namespace) -> int:
 
     if args.output is not None:
         check_folder(args.output)
-    files = sample_files(args.files)
-    if args.output is not None:
+        files = chosen_files(args.files, may_choose=True).files
         check_not_read([*files, args.references], *(args.output / name for name in NAMES))
     found = report(
-        files,
+        args.files,
         k=args.k,
         top_n=args.top_n,
         min_samples=args.min_samples,

@@ -13,6 +13,7 @@ from quorum.samples.detection.known_names import NONE
 from quorum.samples.detection.step_column import holds_steps, named_like_step
 from quorum.samples.fields.columns import RUN_FIELDS, value_of
 from quorum.samples.fields.parse import Raw, parse_object, shown_keys
+from quorum.samples.formats.sources import file_contents
 from quorum.samples.formats.step_names import parse_step, steps_in_names
 from quorum.samples.importers.base import Origin, Place
 from quorum.samples.rows import ReadCounts, ReadOptions, Row
@@ -48,10 +49,20 @@ class Steps:
         given = fields.get("step", "")
         self.is_off, self._one_step = given == NONE, one_step
         self._chosen = parse_step(given) if given[:1].isdecimal() else None
-        self._given = given if self._chosen is None and not self.is_off else ""
+        is_column = self._chosen is None and not self.is_off
+        self._given = given if is_column else ""
         self._taken = set(fields.values())
-        names = {} if self.is_off or self._given else steps_in_names(files)
-        self._names = names if len(set(names.values())) > 1 or self._chosen is not None else {}
+        self._names: dict[Path, float] = {}
+        self._mixed_note: str | None = None
+        if self._chosen is not None:
+            self._names = steps_in_names(files)
+        elif not self.is_off and not self._given:
+            names_reward = fields.get("reward", NONE) != NONE
+            names = steps_in_names(files, None if names_reward else file_contents)
+            if len(set(names.values())) > 1:
+                self._names = names
+            elif 0 < len(names) < len(files):
+                self._mixed_note = _mixed_note(files, names)
         self._holds_steps: dict[str, bool] = {}  # decided once, so that all files are read alike
         self._places: dict[float | None, Place] = {}  # of the first record of each step
         self._sources: dict[str, None] = {}
@@ -76,7 +87,8 @@ class Steps:
     def find_column(self, records: Iterator[Numbered]) -> list[Numbered]:
         """Look for the column in the first records, and return those that were read."""
         head = list(itertools.islice(records, 2))  # the first may hold the run's settings
-        name = self._given or next(filter(None, (named_like_step(_parsed(raw)) for _, raw in head)), None)
+        candidates = (named_like_step(_parsed(raw)) for _, raw in head)
+        name = self._given or next(filter(None, candidates), None)
         if name and not self.is_off and (self._given or name not in self._taken):
             if name not in self._holds_steps:
                 head += itertools.islice(records, AHEAD)
@@ -94,7 +106,9 @@ class Steps:
             self._places[step] = place
             if step is not None:
                 self._sources[self._source(step, place[0])] = None
-        return step == self._chosen if self._chosen is not None else not self._one_step or len(self._places) == 1
+        if self._chosen is not None:
+            return step == self._chosen
+        return not self._one_step or len(self._places) == 1
 
     def marked(self, rows: list[Row], step: float | None, origin: Origin) -> list[Row]:
         """The rows with their step. Pooled rows that had one get new numbers, since each step counts from 0."""
@@ -128,11 +142,23 @@ class Steps:
             )
         elif len(steps) > 1:
             counts.add_notes([f"Read {len(steps):,} steps ({listed}) from {source}. {POOLING}"])
+        elif self._mixed_note and not steps:
+            counts.add_notes([self._mixed_note])
 
     def _source(self, step: float, path: Path) -> str:
         if self.column:
             return f"the column `{shown_keys([self.column])}`"
         return f"the names of the {'files' if parse_step(path.name) == step else 'folders'}"
+
+
+def _mixed_note(files: Sequence[Path], names: Mapping[Path, float]) -> str:
+    """The warning for files such as `base/samples.jsonl` and `checkpoint-500/samples.jsonl`."""
+    with_step, step = next(iter(names.items()))
+    without = next(file for file in files if file not in names)
+    return (
+        f"{with_step} names the training step {step}, but {without} names none, so their samples vote together. If "
+        "they come from different models, give each a step in its name, such as `step_0`, or use `quorum compare`."
+    )
 
 
 def _parsed(raw: Raw) -> Mapping[str, Any]:

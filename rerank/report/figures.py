@@ -75,12 +75,17 @@ def accuracy_by_step(report: Report) -> list[Figure]:
         for label, hue, ys in curves
     ]
     rewards = [(x, (r.reward - low) / (high - low)) for x, r in zip(steps, rows, strict=True) if r.reward is not None]
-    lines += [Line("Reward", rewards, COLOURS[1], is_dashed=True)] * bool(rewards)
-    caption = (
-        "Shaded areas are 95% confidence intervals."
-        + " Each point is the middle of a window of steps." * bool(run.windows)
-        + f" The reward is drawn from {low:g} (0%) to {high:g} (100%)." * ((low, high) != (0, 1))
-    )
+    if rewards:
+        lines.append(Line("Reward", rewards, COLOURS[1], is_dashed=True))
+    caption = "Shaded areas are 95% confidence intervals."
+    if run.windows:
+        caption += " Each point averages neighbouring steps."
+    if (low, high) != (0, 1):
+        caption += f" The reward is drawn from {low:g} (0%) to {high:g} (100%)."
+    if run.marking is not None:
+        marked = [(x, 1 - row.unmarked) for x, row in zip(steps, rows, strict=True)]
+        lines.append(Line("Marked", marked, COLOURS[3], is_dashed=True))
+        caption += ' "Marked" is the share of replies with a marked answer.'
     x = linear_axis("training step", steps, is_whole=True, template="step {:g}")
     return [_line_figure("steps", lines, x, "accuracy", caption, what="Accuracy by training step", is_wide=True)]
 

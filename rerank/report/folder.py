@@ -15,6 +15,7 @@ from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.report.file_names import MARKDOWN, PAGE, PER_PROBLEM, REPORT
 from quorum.reranking.report.markdown import to_markdown
 from quorum.reranking.report.report import Report
+from quorum.reranking.report.training.mismatches import ListedMismatch
 from quorum.samples.write import atomic_file, write_parts
 
 
@@ -25,6 +26,7 @@ def write_folder(
     graded: Graded,
     estimates: Sequence[Estimate],
     reranker: CrossValidation | None = None,
+    mismatches: Sequence[ListedMismatch] = (),
 ) -> None:
     """Write the four files.
 
@@ -33,6 +35,7 @@ def write_folder(
 
     Args:
         reranker: of the report; the page shows what it chooses.
+        mismatches: of a training run, for the page.
 
     Raises:
         InputError: the folder cannot be written to.
@@ -45,7 +48,7 @@ def write_folder(
         # The stack closes in reverse order, so report.json is renamed last
         for name, parts in (
             (REPORT, (to_json(report),)),
-            (PAGE, render_page(report, graded, reranker=reranker)),
+            (PAGE, render_page(report, graded, reranker=reranker, mismatches=mismatches)),
             (MARKDOWN, (inert(to_markdown(report)),)),
             (PER_PROBLEM, per_problem_lines(graded.problems, estimates, k=k, top_n=top_n, seed=settings["seed"])),
         ):

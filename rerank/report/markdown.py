@@ -12,6 +12,7 @@ from quorum.reranking.report.rounds import rounds_sentence, rounds_table
 from quorum.reranking.report.stopping_table import stopping_blocks
 from quorum.reranking.report.training.text import training_blocks, training_conclusion
 
+MAX_SKIPPED = 4  # patterns of files that are named for each reason
 USUAL_NAMES = {"maj1": "{} (self-consistency)", "rr.all": "best-of-N: {}", "w.rr": "weighted vote: {}"}
 
 
@@ -21,17 +22,41 @@ def to_markdown(report: Report) -> str:
 
 def report_blocks(report: Report) -> list[markup.Block]:
     """Findings, warnings and the table of metrics."""
-    return [
-        report.reading.lines() if report.reading else [],
-        *([f"# {training_conclusion(report.training)}", *training_blocks(report.training)] if report.training else ()),
-        f"# {headline(report)}",
-        *([rounds_sentence(report.rounds), rounds_table(report.rounds)] if report.rounds else ()),
-        findings(report),
-        *(f"> **Note.** {warning}" for warning in report.warnings),
-        table(report),
-        table_note(report),
-        *(stopping_blocks(report.stopping) if report.stopping else ()),
-    ]
+    blocks: list[markup.Block] = [reading_lines(report)]
+    if report.training:
+        blocks += [f"# {training_conclusion(report.training)}", *training_blocks(report.training)]
+    blocks.append(f"# {headline(report)}")
+    if report.rounds:
+        blocks += [rounds_sentence(report.rounds), rounds_table(report.rounds)]
+    blocks.append(findings(report))
+    blocks += [f"> **Note.** {warning}" for warning in report.warnings]
+    blocks += [table(report), table_note(report)]
+    if report.stopping:
+        blocks += stopping_blocks(report.stopping)
+    return blocks
+
+
+def reading_lines(report: Report) -> list[str]:
+    """What was read, and which files of a run's folder were not."""
+    lines = report.reading.lines() if report.reading else []
+    by_reason: dict[str, list[str]] = {}
+    for skipped in report.source.get("skipped", ()):
+        by_reason.setdefault(skipped["reason"], []).append(markup.code(skipped["pattern"]))
+    parts = []
+    for reason, patterns in by_reason.items():
+        names = ", ".join(patterns[:MAX_SKIPPED])
+        if len(patterns) > MAX_SKIPPED:
+            names += f" and {len(patterns) - MAX_SKIPPED} more, listed in report.json"
+        parts.append(f"{names} ({reason})")
+    if parts:
+        lines.append(f"Skipped {'; '.join(parts)}.")
+    if report.source.get("pooled"):
+        names = " and ".join(map(markup.code, report.source["pooled"]))
+        lines.append(
+            f"**{names} have the same problems, so their samples vote together.** If they come from different models "
+            "or settings, name only one of these patterns."
+        )
+    return lines
 
 
 def table(report: Report) -> Table:

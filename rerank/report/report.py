@@ -80,12 +80,12 @@ class Report:
         stopping: stopping rules replayed on the samples; None unless requested.
         settings: ks, top_ns, seed, policy and extraction.
         warnings: what to know before trusting a number.
-        source: the files with their SHA-256, numbers of rows, and package versions.
+        source: the files with their SHA-256, those of a run that were skipped, numbers of rows, and package versions.
         reading: which columns were read, and how many records were used.
         num_choices: how many options the problems have, if they are multiple choice.
         rounds: each later round of `--method` against the plain vote. All other numbers leave these rounds out.
         recalculated: see `recalculated_vote`. All other numbers use what the model wrote.
-        training: the steps of a training run. All other numbers describe its last step.
+        training: the steps of a training run. All other numbers describe its last step, or its last window.
     """
 
     num_problems: int
@@ -144,8 +144,12 @@ def build_report(
     extraction: Mapping[str, bool] | None = None,
     source: Mapping[str, Any] | None = None,
     warnings: Sequence[str] = (),
-    stopping: StoppingReport | None = None,
+    reading: InputSummary | None = None,
+    training: TrainingProgress | None = None,
+    rounds: Sequence[RoundGain] = (),
     reranker: MeasuredReranker = NO_RERANKER,
+    stopping: StoppingReport | None = None,
+    scores_only_rank: bool = False,
 ) -> Report:
     """Compute every number of the report.
 
@@ -154,7 +158,9 @@ def build_report(
         policy, extraction: how the samples were graded and their answers extracted.
         source: recorded as it is.
         warnings: from reading the files; warnings about the samples are added.
+        reading, training, rounds, stopping: sections that the caller has computed; see `Report`.
         reranker: the result of `measure_reranker`.
+        scores_only_rank: whether the scores are no P(correct), so that their quality is left out.
     """
     problems, estimates = graded.problems, [*estimates, *reranker.estimates]
     n = max(e.n for e in estimates)
@@ -162,7 +168,9 @@ def build_report(
     metrics = summarise(last, seed=seed)
     parameters = parameter_curves(problems, n, seed=seed)
     shares = parameter_grid(max_clusters(problems))
-    models, saved = model_accuracies(problems), savings(problems, seed=seed)
+    models = model_accuracies(problems)
+    saved = savings(problems, seed=seed)
+    rescue_ratios = [ratio for ratio in map(rescue_ratio, problems) if ratio is not None]
     return Report(
         num_problems=len(problems),
         num_samples=_num_samples(problems),
@@ -175,12 +183,12 @@ def build_report(
         parameters=parameters,
         top_k_share=tuple(zip(shares, top_k_share(problems, shares).mean(axis=0).tolist(), strict=True)),
         correct_shares=tuple(correct_share(p) for p in problems),
-        rescue_ratios=tuple(r for p in problems if (r := rescue_ratio(p)) is not None),
+        rescue_ratios=tuple(rescue_ratios),
         difficulty=difficulty(problems, {title(e.name, e.n, e.k): e.values.tolist() for e in last if not e.is_partial}),
         models=models,
         auroc_of_models=auroc_of_models(problems, models),
         risk_coverage=risk_curves(problems, seed=seed),
-        score_quality=score_quality(problems, seed=seed),
+        score_quality=None if scores_only_rank else score_quality(problems, seed=seed),
         has_scores=graded.has_scores,
         num_missing_scores=graded.num_missing_scores,
         settings={
@@ -192,6 +200,9 @@ def build_report(
         },
         warnings=(*warnings, *caveats(graded, n)),
         source=dict(source or {}),
+        reading=reading,
+        training=training,
+        rounds=tuple(rounds),
         stopping=stopping,
         joint_vote=joint_vote(problems, models, seed=seed),
         reranker=None if reranker.validation is None else reranker.validation.gain,

@@ -25,6 +25,10 @@ _FLAT = re.compile(rb"""(?:[^{}\[\]"]++|"(?:[^"]*+(?<=[^\\]\\)")*+[^"]*+(?<!\\)"
 _BRACKETS = {b"{": 1, b"[": 1, b"}": -1, b"]": -1}
 _TEXT = re.compile(rb'''"(?:[^"\\]++|\\.)*+"''')
 _SPACE = re.compile(rb"[\s,]*")
+_CONVERT_TEXTS = (
+    'The file lists bare texts. Write one object per sample: {"problem": ..., "generation": ..., "expected_answer": '
+    "...}. If a text is a whole chat, `generation` is what follows its last line `assistant`, and `problem` is the rest"
+)
 
 
 class JsonValues:
@@ -60,7 +64,8 @@ class JsonValues:
                 continue
             if byte != b"{" and (depth or byte == b"]" or not is_consecutive):
                 found = self._buffer[self._start : self._start + 40].decode(errors="replace")
-                raise ValueError(f"each record must be a JSON object; got {found!r}")
+                remedy = f". {_CONVERT_TEXTS}" if byte == b'"' else ""
+                raise ValueError(f"each record must be a JSON object; got {found!r}{remedy}")
             end = self._object_end() if byte == b"{" else self._line_end()
             yield self.line, self._buffer[self._start : end]
             self._skip_to(end)

@@ -8,22 +8,24 @@ import itertools
 import re
 import sys
 import zlib
-from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from pathlib import Path
 from typing import Any, BinaryIO, cast
 
 from quorum.errors import InputError, RowError
 from quorum.samples.fields.parse import Raw
 from quorum.samples.formats.archives import Archives, archive_of, is_archive
+from quorum.samples.formats.contents import Contents, contents_of
 from quorum.samples.formats.parquet import read_arrow, read_parquet
 from quorum.samples.formats.records import JsonValues, is_delimited, read_delimited, read_eval_log
+from quorum.samples.formats.run_folder import RunFolder, Selection, Skipped
 from quorum.samples.formats.sheets import ARCHIVE, read_workbook
-from quorum.samples.formats.step_names import series_of
 
 STDIN = Path("-")
 MAX_RECORD_BYTES = 128 << 20  # a line of JSON, an object, or a document of YAML
 MAX_YAML_DEPTH = 32
+MAX_DEPTH = 7  # of the folders in which a run's files are looked for
+MAX_PLACES = 3  # named in a message
 BUFFER_BYTES = 1 << 18  # holds a line with long reasoning
 
 # Summaries that Quorum and other tools write next to the samples. Reading a folder skips them.
@@ -48,85 +50,114 @@ def data_files(paths: list[Path]) -> list[Path]:
     """Replace each folder in `paths` by its data files, sorted, and drop files that are listed twice.
 
     Raises:
-        InputError: a path does not exist, or a folder has no data files.
+        InputError: a path does not exist, or a folder has no data files, or it is unclear which of a run's to read.
+    """
+    return chosen_files(paths, may_choose=False).files
+
+
+def chosen_files(paths: list[Path], *, may_choose: bool) -> Selection:
+    """Like `data_files`, with what was left out.
+
+    Args:
+        may_choose: also leave out files with problems or solutions that do not belong to a run's steps. Only for a
+            caller that tells the user.
     """
     files: dict[Path, Path] = {}
+    skipped, pooled = list[Skipped](), list[str]()
     for path in paths:
-        for file in _files_of(path):
+        selection = _files_of(path, may_choose=may_choose)
+        skipped += selection.skipped
+        pooled += selection.pooled
+        for file in selection.files:
             files.setdefault(file.resolve() if file != STDIN else file, file)
     if not files:
         raise InputError("no input files. Name at least one file or folder of samples.")
-    return list(files.values())
+    return Selection(list(files.values()), skipped, pooled)
 
 
-def _files_of(path: Path) -> list[Path]:
-    if path == STDIN:
-        return [path]
-    if archive_of(path) is not None:
-        return [path]
+def _files_of(path: Path, *, may_choose: bool) -> Selection:
+    if path == STDIN or archive_of(path) is not None:
+        return Selection([path])
     if not path.exists():
         raise InputError(f"{path}: no such file or folder. Check the path.")
     if not path.is_dir():
-        return [path]
+        return Selection([path])
+    if files := _trainer_samples(path):
+        return Selection(files)
     inside = sorted(file for file in path.iterdir() if file.is_file())
-    files = _trainer_samples(path) or _data_among(inside) or list(filter(is_archive, inside))
-    if not files and (path / "dataset_dict.json").is_file():
-        splits = sorted(folder for folder in path.iterdir() if folder.is_dir())
-        if len(splits) == 1:
-            return _files_of(splits[0])
-        names = ", ".join(folder.name for folder in splits)
-        raise InputError(f"{path}: the dataset has the splits {names}. Name one of them, such as {splits[-1]}.")
-    if not (files := files or _files_of_run(path)):
-        kinds = ", ".join(sorted(_SUFFIXES))
-        raise InputError(f"{path}: the folder has no data files ({kinds}, optionally .gz).")
-    return files
+    folders = sorted(each for each in path.iterdir() if each.is_dir() and not each.name.startswith(_HIDDEN))
+    if (path / "dataset_dict.json").is_file() and not _data_among(inside) and len(folders) > 1:
+        names = ", ".join(folder.name for folder in folders)
+        raise InputError(f"{path}: the dataset has the splits {names}. Name one of them, such as {folders[-1]}.")
+
+    run = RunFolder(path, file_contents, _data_among, may_choose=may_choose)
+    data = list(filter(_is_data, inside))
+    files = _data_among(inside) or list(filter(is_archive, inside))
+    if files and not (folders and run.has_only_summaries(files)):
+        return run.at_top(data, files, folders)
+    has_one_folder = len(folders) == 1 and not folders[0].is_symlink()
+    if has_one_folder and not files and not data:
+        return _files_of(folders[0], may_choose=may_choose).inside(folders[0].name)
+    if path / "completions" in folders and not files:  # TRL's, next to checkpoints
+        return _files_of(path / "completions", may_choose=may_choose).inside("completions")
+    below = list(filter(_is_data, _files_below(path)))
+    if (selection := run.below(below)) is not None:
+        return selection
+    if files:
+        return Selection(files)
+    if has_one_folder:
+        return _files_of(folders[0], may_choose=may_choose).inside(folders[0].name)
+    places = list(dict.fromkeys(str(file.parent) for file in _data_among(below)))
+    if places:
+        raise InputError(
+            f"{path}: the folder has no data files, and its subfolders name no training steps. Name those to read, "
+            f"such as {' or '.join(places[:MAX_PLACES])}"
+        )
+    raise InputError(f"{path}: the folder has no data files ({', '.join(sorted(_SUFFIXES))}, optionally .gz).")
 
 
 def _trainer_samples(folder: Path) -> list[Path]:
     """The samples in the output folder of `train self-training`, or of TRL once it holds the model's own files."""
     if (folder / "analysis.json").is_file():
-        patterns = (
-            f"stages/{split}-*/{name}.jsonl" for split in ("test", "validation") for name in ("graded", "samples")
-        )
-        return next(filter(None, (sorted(folder.glob(pattern)) for pattern in patterns)), [])
-    return sorted(folder.glob("completions/completions_*.parquet")) if (folder / "training_args.bin").is_file() else []
+        for split, name in itertools.product(("test", "validation"), ("graded", "samples")):
+            if files := sorted(folder.glob(f"stages/{split}-*/{name}.jsonl")):
+                return files
+    elif (folder / "training_args.bin").is_file():
+        return sorted(folder.glob("completions/completions_*.parquet"))
+    return []
 
 
-def _files_of_run(folder: Path) -> list[Path]:
-    """The samples in a folder for each step, in TRL's `completions`, or in the only subfolder.
+def _files_below(folder: Path) -> list[Path]:
+    """The files in a folder and its subfolders, sorted. A folder that has several names counts once, by its own."""
+    files, seen, level = list[Path](), {folder.resolve()}, [folder]
+    for _ in range(MAX_DEPTH):
+        entries = list[Path]()
+        for parent in level:
+            with contextlib.suppress(PermissionError):
+                entries += [entry for entry in sorted(parent.iterdir()) if not entry.name.startswith(_HIDDEN)]
+        files += filter(Path.is_file, entries)
+        level = []
+        for entry in sorted(filter(Path.is_dir, entries), key=Path.is_symlink):
+            if entry.resolve() not in seen:
+                seen.add(entry.resolve())
+                level.append(entry)
+    return sorted(files)
 
-    Raises:
-        InputError: the folders of the steps form several series, such as training and validation, or their files
-            differ.
-    """
-    folders = sorted(path for path in folder.iterdir() if path.is_dir() and not path.name.startswith(_HIDDEN))
-    if folder / "completions" in folders:
-        return _files_of(folder / "completions")
-    if len(folders) == 1 and not folders[0].is_symlink():
-        return _files_of(folders[0])
-    files = [file for path in folders for file in _data_among(sorted(filter(Path.is_file, path.iterdir())))]
-    in_steps = [file for file in files if series_of(file.parent)]
-    in_steps = [file for file in in_steps if kind_of(file) not in {".json", ".yaml", *SHEETS}] or in_steps
-    series = sorted({str(series_of(file.parent)) for file in in_steps})
-    if len(series) > 1:
-        raise InputError(
-            f"{folder}: the folder holds several series of steps: {', '.join(series)}. Name one of them, such as "
-            f"{folder / series[-1]}"
-        )
-    names, num_steps = Counter(file.name for file in in_steps), len({file.parent for file in in_steps})
-    common = [name for name, count in names.items() if count == num_steps]
-    if common and (odd := next((file for file in in_steps if 2 * names[file.name] < num_steps), None)):
-        raise InputError(
-            f"{odd}: most steps have no such file, so it may belong to another run. Name the files to read, such as "
-            f"{folder / series[0] / common[0]}"
-        )
-    return [file for file in files if file.name in names]  # also in `final`, which must not go unnoticed
+
+def file_contents(path: Path) -> Contents:
+    """What the first records of a file hold. A pipe can be read only once, so nothing is known about it."""
+    if not path.is_file() and archive_of(path) is None:
+        return Contents(may_have_solutions=True)
+    return contents_of(path, raw_records)
+
+
+def _is_data(file: Path) -> bool:
+    return kind_of(file) in _SUFFIXES and not file.name.startswith(_HIDDEN)
 
 
 def _data_among(files: list[Path]) -> list[Path]:
     """The files of a folder that may hold samples. Next to others, CSV files and workbooks are summaries."""
-    files = [file for file in files if kind_of(file) in _SUFFIXES and not file.name.startswith(_HIDDEN)]
-    files = [file for file in files if not _SUMMARY.fullmatch(file.name)]
+    files = [file for file in files if _is_data(file) and not _SUMMARY.fullmatch(file.name)]
     return [file for file in files if kind_of(file) not in SHEETS] or files
 
 
@@ -152,7 +183,7 @@ def kind_of(path: Path) -> str:
     return Path(path.stem if path.suffix == ".gz" else path.name).suffix.lower()
 
 
-def raw_records(path: Path, archives: Archives | None = None) -> Iterator[tuple[int, Raw]]:
+def raw_records(path: Path, archives: Archives | None = None) -> Generator[tuple[int, Raw], None, None]:
     """Yield (line, record) for each record of a file, with one record and a buffer in memory.
 
     Lines count from 1; Parquet and Arrow files have row numbers instead. The suffix decides for YAML, CSV, Arrow and

@@ -285,14 +285,63 @@
     byId("list").replaceChildren(...found.slice(start, start + PAGE_SIZE).map(problem));
     const all = data.problems.length + (data.problems.length === 1 ? " problem" : " problems");
     byId("count").textContent = found.length === data.problems.length ? all : found.length + " of " + all;
-    const turn = (text, step, enabled) => {
+    showPages(byId("pages"), state.page, pages, (page) => { state.page = page; show(); byId("problems").scrollIntoView(); });
+  }
+
+  function showPages(nav, page, pages, turnTo) {
+    const turn = (text, target) => {
       const button = element("button", { type: "button" }, text);
-      button.disabled = !enabled;
-      button.addEventListener("click", () => { state.page += step; show(); byId("problems").scrollIntoView(); });
+      button.disabled = target < 0 || target >= pages;
+      button.addEventListener("click", () => turnTo(target));
       return button;
     };
-    byId("pages").replaceChildren(turn("← Previous", -1, state.page > 0),
-      "page " + (state.page + 1) + " of " + pages, turn("Next →", 1, state.page < pages - 1));
+    nav.replaceChildren(turn("← Previous", page - 1), "page " + (page + 1) + " of " + pages, turn("Next →", page + 1));
+  }
+
+  // A sample of a training run whose grade and reward disagree: {step, id, right, rewards, text, solution, answer,
+  // expected}. The answers stay as written, since their spelling is often why.
+  const kindOf = (m) => (m.right ? "right, no reward" : "wrong, rewarded");
+
+  function mismatch(m) {
+    const written = (text) => (text === null ? "none" : element("code", {}, text));
+    const node = element("details", { class: "mismatch" }, element("summary", {},
+      element("span", { class: "soft" }, "step " + m.step), chip(kindOf(m), m.right ? "good" : "bad"),
+      element("span", { class: "answer" }, "answer ", written(m.answer), ", reference ", written(m.expected))));
+    node.addEventListener("toggle", () => {
+      if (!node.open || node.dataset.done) return;
+      node.dataset.done = "1";
+      const rewards = Object.entries(m.rewards).map(([name, value]) => chip(name + " " + Number(value.toPrecision(4))));
+      node.append(element("div", { class: "inside" }, element("div", { class: "chips" }, ...rewards),
+        element("h4", {}, "Problem " + m.id), element("div", { class: "text" }, rich(m.text)),
+        element("h4", {}, "Solution"), element("div", { class: "text" }, rich(m.solution)),
+        element("p", { class: "copies" }, copyButton("Copy solution", plain(m.solution)))));
+    });
+    return node;
+  }
+
+  function startMismatches() {
+    const [search, kind, step] = ["search", "kind", "step"].map((name) => byId("mismatch-" + name));
+    const stepOf = (m) => String(m.step);
+    for (const [select, valueOf] of [[kind, kindOf], [step, stepOf]]) {
+      const counts = new Map();
+      for (const m of data.mismatches) counts.set(valueOf(m), (counts.get(valueOf(m)) || 0) + 1);
+      select.append(element("option", { value: "" }, "all"));
+      for (const [value, count] of counts) select.append(element("option", { value }, value + " (" + count + ")"));
+    }
+    const haystack = (m) => (m.haystack ??= [m.id, plain(m.text), plain(m.solution), m.answer, m.expected].join(" \n ").toLowerCase());
+    function showMismatches(page) {
+      const words = search.value.toLowerCase().split(/\s+/).filter(Boolean);
+      const found = data.mismatches.filter((m) => ["", kindOf(m)].includes(kind.value)
+        && ["", stepOf(m)].includes(step.value) && words.every((word) => haystack(m).includes(word)));
+      byId("mismatch-list").replaceChildren(...found.slice(page * PAGE_SIZE, (page + 1) * PAGE_SIZE).map(mismatch));
+      const all = data.mismatches.length + (data.mismatches.length === 1 ? " sample" : " samples");
+      byId("mismatch-count").textContent = found.length === data.mismatches.length ? all : found.length + " of " + all;
+      const pages = Math.max(1, Math.ceil(found.length / PAGE_SIZE));
+      showPages(byId("mismatch-pages"), page, pages, (next) => { showMismatches(next); byId("disagreements").scrollIntoView(); });
+    }
+    byId("mismatch-controls").addEventListener("input", () => showMismatches(0));
+    byId("mismatch-controls").addEventListener("submit", (event) => event.preventDefault());
+    showMismatches(0);
   }
 
   function start() {
@@ -319,6 +368,7 @@
     for (const a of byId("contents").children) a.addEventListener("click", () => unfold(a.hash));
     unfold(location.hash);
     followSections();
+    if (data.mismatches.length) startMismatches();
     show();
     openLinked();
   }

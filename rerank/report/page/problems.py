@@ -11,6 +11,7 @@ from quorum.reranking.grading.grade import GradedProblem, has_scores
 from quorum.reranking.learned.cross_validation import HeldOutChoice
 from quorum.reranking.report.page.formulas import Formulas, Marked, marked_segments
 from quorum.reranking.report.page.marks import marks_of
+from quorum.reranking.report.training.mismatches import ListedMismatch
 from quorum.reranking.strategies import STRATEGIES
 from quorum.types import Candidate
 
@@ -30,6 +31,7 @@ def page_data(
     seed: int = 0,
     others: Sequence[GradedProblem] = (),
     choices: Mapping[str, HeldOutChoice] | None = None,
+    mismatches: Sequence[ListedMismatch] = (),
 ) -> dict[str, Any]:
     """The content of the list of problems. The samples of a problem are prepared when its entry is read.
 
@@ -39,6 +41,7 @@ def page_data(
         seed: breaks ties.
         others: the same problems in another run, to show next to these.
         choices: of the cross-validated reranker, by problem id.
+        mismatches: of a training run; see `_mismatch`.
 
     Returns:
         strategies and their labels, in the same order; models: names; problems: an iterator, see `_problem`, with the
@@ -72,6 +75,7 @@ def page_data(
         "labels": [stem(name, STRATEGIES[name].parameter_value(k=k, top_n=top_n)) for name in strategies],
         "models": list(models),
         "problems": complete(),
+        "mismatches": (_mismatch(each, formulas, MAX_TYPESET_CHARS // len(mismatches)) for each in mismatches),
         "formulas": formulas.entries,
     }
 
@@ -99,6 +103,21 @@ def _problem(problem: GradedProblem, chosen: Iterable[Candidate | None], formula
         ],
         "chosen": [None if winner is None else numbers[winner.sample] for winner in chosen],
         "unknown": problem.num_unknown,
+    }
+
+
+def _mismatch(listed: ListedMismatch, formulas: Formulas, max_chars: int) -> dict[str, Any]:
+    """A sample whose grade and reward disagree. Its solution is typeset if it has at most `max_chars`."""
+    sample = listed.mismatch.sample
+    return {
+        "step": listed.mismatch.step,
+        "id": sample.id,
+        "right": sample.is_correct,
+        "rewards": listed.rewards,
+        "text": formulas.segments(listed.problem),
+        "solution": formulas.segments(listed.solution) if len(listed.solution) <= max_chars else [listed.solution],
+        "answer": sample.answer,
+        "expected": sample.expected_answer,
     }
 
 

@@ -15,33 +15,54 @@ from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.report import figures
 from quorum.reranking.report.figures import Figure
 from quorum.reranking.report.findings import RERANKING, comparison_with, conclusion, findings, headline
-from quorum.reranking.report.markdown import metric_rows, table_note
+from quorum.reranking.report.markdown import metric_rows, reading_lines, table_note
 from quorum.reranking.report.page.document import PageSection, notes, render_document, tile
 from quorum.reranking.report.page.problems import listed_problems, page_data
 from quorum.reranking.report.report import Report
 from quorum.reranking.report.rounds import rounds_sentence, rounds_table
-from quorum.reranking.report.training.text import training_blocks, training_conclusion
+from quorum.reranking.report.training.mismatches import ListedMismatch
+from quorum.reranking.report.training.text import num_mismatches, training_blocks, training_conclusion
+
+MISMATCH_LIST = (
+    '<form id="mismatch-controls" role="search">'
+    '<input id="mismatch-search" type="search" placeholder="Search problems, solutions and answers" '
+    'aria-label="Search disagreements" autocomplete="off">'
+    '<label class="sort">Kind <select id="mismatch-kind"></select></label>'
+    '<label class="sort">Step <select id="mismatch-step"></select></label></form>'
+    '<p id="mismatch-count" role="status"></p><div id="mismatch-list"></div>'
+    '<nav id="mismatch-pages" aria-label="Pages of disagreements"></nav>'
+)
 
 
-def render_page(report: Report, graded: Graded, *, reranker: CrossValidation | None = None) -> Iterator[str]:
+def render_page(
+    report: Report,
+    graded: Graded,
+    *,
+    reranker: CrossValidation | None = None,
+    mismatches: Sequence[ListedMismatch] = (),
+) -> Iterator[str]:
     """The parts of the page. The same report gives the same bytes.
 
     Args:
         graded: the problems to browse, with the solution texts that were kept.
         reranker: of the report; the page shows what it chooses.
+        mismatches: of a training run, to browse.
     """
     settings = report.settings
     k, top_n = max(settings["ks"], default=1), max(settings["top_ns"], default=1)
     listed, list_note = listed_problems(graded.problems)
+    choices = reranker.choices if reranker else None
     curves = _figures(figures.accuracy_by_samples(report), _curve_table(report))
     sentences = findings(report, has_tiles=True)
     doubts = report.reading.doubts if report.reading else ()
     warnings = [warning for warning in report.warnings if warning not in doubts]
     confidence = "Score quality" if report.score_quality is not None else "Confidence"
-    rounds = report.rounds and block_html(rounds_sentence(report.rounds)) + block_html(rounds_table(report.rounds))
+    rounds = ""
+    if report.rounds:
+        rounds = block_html(rounds_sentence(report.rounds)) + block_html(rounds_table(report.rounds))
     sections = [
-        *_training(report),
-        PageSection("rounds", "Rounds", rounds or "", is_folded=False),
+        *_training(report, len(mismatches)),
+        PageSection("rounds", "Rounds", rounds, is_folded=False),
         PageSection("samples", "Number of samples", curves, is_folded=False),
         PageSection("findings", "Findings", block_html(sentences) + notes(warnings), is_folded=False),
         PageSection(
@@ -68,32 +89,48 @@ def render_page(report: Report, graded: Graded, *, reranker: CrossValidation | N
     return render_document(
         title=headline(report),
         files=_files(report),
-        reading=report.reading.lines() if report.reading else [],
+        reading=reading_lines(report),
         heading=training_conclusion(report.training) if report.training else conclusion(report),
         size=counted(len(report.training.steps), "training step") if report.training else headline(report),
         numbers=("" if report.training else _numbers(report)) + notes(doubts),
         sections=[section for section in sections if section.html],
         settings=PageSection("settings", "Files and settings", _provenance(report)),
         list_note=list_note,
-        data=page_data(listed, k=k, top_n=top_n, seed=settings["seed"], choices=reranker.choices if reranker else None),
+        data=page_data(listed, k=k, top_n=top_n, seed=settings["seed"], choices=choices, mismatches=mismatches),
     )
 
 
-def _training(report: Report) -> list[PageSection]:
+def _training(report: Report, num_listed: int) -> list[PageSection]:
     """All steps of a training run, and the start of the sections about its last one."""
     if report.training is None:
         return []
-    steps = _figures(figures.accuracy_by_step(report)) + "".join(map(block_html, training_blocks(report.training)))
-    last = block_html(f"{headline(report)}. The rest of this page is about this step.") + _numbers(report)
+    steps = _figures(figures.accuracy_by_step(report)) + "".join(
+        map(block_html, training_blocks(report.training, is_page=True))
+    )
+    is_one_step = report.training.first_described_step == report.training.steps[-1].last_step
+    heading, subject = ("Last step", "this step") if is_one_step else ("Last steps", "these steps")
+    last = block_html(f"{headline(report)}. The rest of this page is about {subject}.") + _numbers(report)
+    mismatches = _mismatch_list(num_listed, sum(num_mismatches(report.training)))
     return [
         PageSection("steps", "By step", steps, is_folded=False),
-        PageSection("last", "Last step", last, is_folded=False),
+        PageSection("disagreements", "Grade and reward disagree", mismatches, is_folded=False),
+        PageSection("last", heading, last, is_folded=False),
     ]
+
+
+def _mismatch_list(num_listed: int, num_found: int) -> str:
+    """The frame that the script fills; empty if there is nothing to list."""
+    if not num_listed:
+        return ""
+    note = ""
+    if num_listed < num_found:
+        note = f'<p class="note">These are {num_listed:,} of {num_found:,}, evenly spread over the run.</p>'
+    return note + MISMATCH_LIST
 
 
 def _files(report: Report) -> str:
     """The names of the files. Their paths are under Files and settings."""
-    names = [Path(file["path"]).name for file in report.source.get("files", [])]
+    names = list(dict.fromkeys(Path(file["path"]).name for file in report.source.get("files", [])))
     return ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")
 
 
@@ -214,12 +251,13 @@ def _provenance(report: Report) -> str:
     source, settings = report.source, report.settings
     policy = ", ".join(f"{name} = {value}" for name, value in settings["policy"].items() if value is not None)
     rows = [(str(file["path"]), f"sha256 {file.get('sha256') or 'not recorded'}") for file in source.get("files", [])]
+    rows += [(each["pattern"], f"skipped: {each['reason']}") for each in source.get("skipped", [])]
     rows += [("grading policy", policy), ("K", _value(settings["ks"])), ("TopN", _value(settings["top_ns"]))]
     rows += [("seed", str(settings["seed"]))]
     rows += [
         (name.removeprefix("num_").replace("_", " "), _value(value))
         for name, value in source.items()
-        if name not in ("files", "importers") and value not in (None, [])
+        if name not in ("files", "importers", "skipped") and value not in (None, [])
     ]
     return Table(["", ""], rows).html('class="provenance"')
 

@@ -1,30 +1,18 @@
-"""Accuracy and reward by step, and how they changed from the first step to the last.
+"""Accuracy and reward by step: the numbers of `training` in report.json.
 
-Shapes: P problems, M measures, S samples, G groups (a problem at a step).
+Shapes: P problems, M measures, S samples.
 """
 
-import math
-from collections.abc import Sequence
 from dataclasses import dataclass
-from itertools import islice, pairwise
-from statistics import median
 
 import numpy as np
 
-from quorum.metrics import BoolArray
-from quorum.reranking.estimators.intervals import ALPHA, Comparison, compare, compare_unpaired, intervals
+from quorum.reranking.estimators.intervals import intervals
 from quorum.reranking.grading.run_rows import RunRows
-from quorum.reranking.grading.summary import GradedExample, ending_of
-from quorum.reranking.report.training.outcomes import MEASURES, StepOutcomes
-from quorum.types import FloatArray
-
-MIN_PROBLEMS = 25  # of a window
-MANY_PROBLEMS = 100  # a step with so many needs no window
-MAX_WINDOWS = 20
-NUM_EXAMPLES = 3
-_ACCURACY, _REWARD = MEASURES.index("pass_at_1"), MEASURES.index("reward")
-
-Window = Sequence[StepOutcomes]
+from quorum.reranking.report.training import changes, mismatches
+from quorum.reranking.report.training.changes import BestStep, Change, Marking, Trend
+from quorum.reranking.report.training.mismatches import FormatFailures, Mismatch, RewardCheck
+from quorum.reranking.report.training.outcomes import MEAN_REWARD, MEASURES, Window, by_problem
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +31,7 @@ class StepMetrics:
     Attributes:
         min_n, max_n: the N of `maj1` and `pass_at_n`, which is the fewest samples of any problem of a step.
         unanswered: the share of samples without an answer.
+        unmarked: the share without one in a box, a tag or a statement. Some of these answer with their last number.
         num_flat_groups: problems whose samples all have the same reward.
     """
 
@@ -62,32 +51,7 @@ class StepMetrics:
     num_flat_groups: int
     num_right_unrewarded: int
     num_wrong_rewarded: int
-
-
-@dataclass(frozen=True, slots=True)
-class Change:
-    """The last step or window minus the first. The tests are not adjusted.
-
-    Attributes:
-        num_paired: the problems that both have, on which they are compared; 0 if the test is unpaired.
-        gap: the change of the reward minus that of Pass@1, if rewards have two values, which count as 0 and 1.
-        diverges: whether the gap is significant; without one, whether the two differ in their significant direction.
-    """
-
-    num_paired: int
-    pass_at_1: Comparison
-    reward: Comparison | None
-    gap: Comparison | None
-    diverges: bool
-
-
-@dataclass(frozen=True, slots=True)
-class Mismatch:
-    """A sample whose grade and reward disagree."""
-
-    step: float
-    reward: float
-    sample: GradedExample
+    unmarked: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,10 +61,19 @@ class TrainingProgress:
     Attributes:
         source: a sentence on where the steps came from.
         reward_field: of the rows; None without rewards.
-        reward_range: the lowest and highest reward, at least 0 to 1. Those above its middle count as rewarded.
-        num_checked: samples with both a reward and a reference.
+        reward_range: the lowest and highest reward, at least 0 to 1.
+        num_checked: samples whose grade was compared with a reward.
         windows: neighbouring steps together; empty if the steps have enough problems.
-        change: None with only one step.
+        change, best: None with only one step.
+        trend: None with fewer than three steps.
+        marking: set if the share of marked answers explains most of the change.
+        has_references: whether any sample was graded by an expected answer.
+        summed_fields: the columns whose sum is the reward, in TRL's logs.
+        num_misordered: problems in which that sum orders the samples differently than their advantages.
+        compared_field, threshold: grades are compared with this reward. Above the threshold, a sample is rewarded.
+        num_cut_references, cut_reference: samples whose expected answer ends inside a formula, and the first of these
+            answers. They count as wrong, and are not compared with the reward.
+        first_described_step: the rest of the report describes the problems from this step on.
     """
 
     source: str
@@ -111,51 +84,76 @@ class TrainingProgress:
     windows: tuple[StepMetrics, ...]
     change: Change | None
     examples: tuple[Mismatch, ...]
+    trend: Trend | None
+    best: BestStep | None
+    marking: Marking | None
+    has_references: bool
+    summed_fields: tuple[str, ...]
+    num_misordered: int
+    compared_field: str | None
+    threshold: float
+    format_failures: FormatFailures | None
+    num_cut_references: int
+    cut_reference: str | None
+    first_described_step: float
 
 
-def training_progress(steps: Window, rows: RunRows, *, source: str, seed: int) -> TrainingProgress:
-    rewards = np.unique(np.concatenate([step.reward_S[~np.isnan(step.reward_S)] for step in steps])).tolist()
-    low, high = min([0.0, *rewards]), max([1.0, *rewards])
-    middle, windows = (low + high) / 2, _windows(steps)
-    scale = high - low if set(rewards) <= {low, high} else None
+def training_progress(steps: Window, rows: RunRows, check: RewardCheck, *, source: str, seed: int) -> TrainingProgress:
+    rewards_S = np.concatenate([step.reward_S for step in steps])
+    reward_field = None if np.isnan(rewards_S).all() else rows.reward_field
+    low, high = mismatches.reward_range(rewards_S)
+
+    by_step = {step.step: step for step in steps}
+    windows = [[by_step[step] for step in window] for window in rows.windows]
+    step_metrics = tuple(_metrics([step], check, seed) for step in steps)
+    window_metrics: tuple[StepMetrics, ...] = ()
+    if len(windows) < len(steps):
+        window_metrics = tuple(_metrics(window, check, seed) for window in windows)
+
+    change, best, marking = None, None, None
+    if len(windows) > 1:
+        reward_scale = high - low if mismatches.has_two_values(rewards_S) and len(rows.summed) < 2 else None
+        change = changes.change(windows[0], windows[-1], reward_scale=reward_scale, seed=seed)
+        accuracies = [row.pass_at_1.value for row in window_metrics or step_metrics]
+        best = changes.best_step(windows, accuracies, seed=seed)
+        marking = changes.marking(windows[0], windows[-1], change.pass_at_1, seed=seed)
+
+    cut_references = [step.answers[i][1] for step in steps for i in np.flatnonzero(step.is_cut_reference_S)]
     return TrainingProgress(
         source=source,
-        reward_field=rows.reward_field if rewards else None,
+        reward_field=reward_field,
         reward_range=(low, high),
-        num_checked=sum(int((step.is_checked_S & ~np.isnan(step.reward_S)).sum()) for step in steps),
-        steps=tuple(_metrics([step], middle, seed) for step in steps),
-        windows=tuple(_metrics(window, middle, seed) for window in windows if len(windows) < len(steps)),
-        change=_change(windows[0], windows[-1], scale=scale, seed=seed) if len(steps) > 1 else None,
-        examples=(*_examples(steps, rows, middle, is_right=True), *_examples(steps, rows, middle, is_right=False)),
+        num_checked=sum(int(check.checked(step).sum()) for step in steps),
+        steps=step_metrics,
+        windows=window_metrics,
+        change=change,
+        examples=mismatches.examples(steps, rows, check),
+        trend=changes.trend(steps, seed=seed),
+        best=best,
+        marking=marking,
+        has_references=bool(cut_references) or any(step.is_checked_S.any() for step in steps),
+        summed_fields=tuple(rows.summed),
+        num_misordered=sum(step.num_misordered for step in steps) if len(rows.summed) > 1 else 0,
+        compared_field=(check.part or reward_field) if check.is_possible else None,
+        threshold=check.threshold,
+        format_failures=mismatches.format_failures(steps, check),
+        num_cut_references=len(cut_references),
+        cut_reference=next(iter(cut_references), None),
+        first_described_step=rows.described_steps[0],
     )
 
 
-def _windows(steps: Window) -> list[Window]:
-    """Join steps with few problems. That adds nothing if they all have the same ones."""
-    per_step = median(len(step.problems) for step in steps)
-    if per_step >= MANY_PROBLEMS or len({name for step in steps for name in step.problems}) < 2 * per_step:
-        return [[step] for step in steps]
-    num_windows = min(max(2, len(steps) // math.ceil(MIN_PROBLEMS / per_step)), MAX_WINDOWS)
-    return [steps[start:end] for start, end in pairwise(len(steps) * i // num_windows for i in range(num_windows + 1))]
-
-
-def _by_problem(window: Window) -> tuple[list[str], FloatArray]:
-    """The problems, and their means over the steps. A problem that recurs is no new evidence."""
-    names_P, problem_G = np.unique([name for step in window for name in step.problems], return_inverse=True)
-    sums_PM = np.zeros((len(names_P), len(MEASURES)))
-    np.add.at(sums_PM, problem_G, np.concatenate([step.values_PM for step in window]))
-    return names_P.tolist(), sums_PM / np.bincount(problem_G)[:, None]
-
-
-def _metrics(window: Window, threshold: float, seed: int) -> StepMetrics:
-    values_PM = window[0].values_PM if len(window) == 1 else _by_problem(window)[1]
-    one, vote, best = (
-        Accuracy(float(values_P.mean()), found.low, found.high)
-        for values_P, found in zip(values_PM.T, intervals(values_PM[:, :_REWARD], seed=seed), strict=False)
-    )
-    reward, num_tokens, num_chars, unanswered = (
-        None if np.isnan(values_P).all() else float(np.nanmean(values_P)) for values_P in values_PM.T[_REWARD:]
-    )
+def _metrics(window: Window, check: RewardCheck, seed: int) -> StepMetrics:
+    values_PM = window[0].values_PM if len(window) == 1 else by_problem(window)[1]
+    means = {
+        name: float(np.nanmean(values_P))
+        for name, values_P in zip(MEASURES, values_PM.T, strict=True)
+        if not np.isnan(values_P).all()
+    }
+    accuracies = {
+        name: Accuracy(means[name], found.low, found.high)
+        for name, found in zip(MEASURES, intervals(values_PM[:, :MEAN_REWARD], seed=seed), strict=False)
+    }
     return StepMetrics(
         first_step=window[0].step,
         last_step=window[-1].step,
@@ -163,55 +161,15 @@ def _metrics(window: Window, threshold: float, seed: int) -> StepMetrics:
         num_samples=sum(len(step.answers) for step in window),
         min_n=min(step.n for step in window),
         max_n=max(step.n for step in window),
-        pass_at_1=one,
-        maj1=vote,
-        pass_at_n=best,
-        reward=reward,
-        num_tokens=num_tokens,
-        num_chars=num_chars or 0.0,
-        unanswered=unanswered or 0.0,
+        pass_at_1=accuracies["pass_at_1"],
+        maj1=accuracies["maj1"],
+        pass_at_n=accuracies["pass_at_n"],
+        reward=means.get("reward"),
+        num_tokens=means.get("num_tokens"),
+        num_chars=means.get("num_chars", 0.0),
+        unanswered=means["unanswered"],
         num_flat_groups=sum(step.num_flat_groups for step in window),
-        num_right_unrewarded=sum(int(_disagrees(step, threshold, is_right=True).sum()) for step in window),
-        num_wrong_rewarded=sum(int(_disagrees(step, threshold, is_right=False).sum()) for step in window),
+        num_right_unrewarded=sum(int(check.disagrees(step, is_right=True).sum()) for step in window),
+        num_wrong_rewarded=sum(int(check.disagrees(step, is_right=False).sum()) for step in window),
+        unmarked=means["unmarked"],
     )
-
-
-def _change(first: Window, last: Window, *, scale: float | None, seed: int) -> Change:
-    (before, before_PM), (after, after_PM) = _by_problem(first), _by_problem(last)
-    shared, in_before, in_after = np.intersect1d(before, after, return_indices=True)
-    if is_paired := 2 * len(shared) >= min(len(before), len(after)):
-        before_PM, after_PM = before_PM[in_before], after_PM[in_after]
-
-    def test(after_P: FloatArray, before_P: FloatArray) -> Comparison | None:
-        if is_paired:
-            is_known_P = ~np.isnan(after_P + before_P)
-            return compare(after_P[is_known_P], before_P[is_known_P], seed=seed) if is_known_P.any() else None
-        after_P, before_P = after_P[~np.isnan(after_P)], before_P[~np.isnan(before_P)]
-        return compare_unpaired(after_P, before_P, seed=seed) if len(after_P) and len(before_P) else None
-
-    accuracy, reward = (test(after_PM[:, measure], before_PM[:, measure]) for measure in (_ACCURACY, _REWARD))
-    assert accuracy is not None
-    gap = test(*(side[:, _REWARD] / scale - side[:, _ACCURACY] for side in (after_PM, before_PM))) if scale else None
-    diverges = gap.p_value < ALPHA if gap else reward is not None and direction(reward) != direction(accuracy)
-    return Change(len(shared) * is_paired, accuracy, reward, gap, diverges)
-
-
-def direction(change: Comparison) -> int:
-    """1 for a significant rise, -1 for a significant fall, and otherwise 0."""
-    return int(np.sign(change.difference)) * (change.p_value < ALPHA)
-
-
-def _disagrees(step: StepOutcomes, threshold: float, *, is_right: bool) -> BoolArray:
-    contradicts_S = step.reward_S <= threshold if is_right else step.reward_S > threshold
-    return np.asarray(step.is_checked_S & (step.is_right_S == is_right) & contradicts_S)
-
-
-def _examples(steps: Window, rows: RunRows, threshold: float, *, is_right: bool) -> list[Mismatch]:
-    """A few mismatches, evenly spread over all of them."""
-    found = [(step, i) for step in steps for i in np.flatnonzero(_disagrees(step, threshold, is_right=is_right))]
-    examples = []
-    for step, i in islice(found[:: max(1, (len(found) - 1) // (NUM_EXAMPLES - 1))], NUM_EXAMPLES):
-        row = rows.row_at(int(step.position_S[i]))
-        sample = GradedExample(row.id, ending_of(row.generation), *step.answers[int(i)], is_right)
-        examples.append(Mismatch(step.step, float(step.reward_S[i]), sample))
-    return examples

@@ -52,6 +52,37 @@ def test_seeds_and_shards_are_no_steps(pattern: str, tmp_path: Path) -> None:
     assert [row.sample for row in rows] == [0, 1]
 
 
+@pytest.mark.parametrize("word", ["bmo_round", "iter_", "epoch"])
+@pytest.mark.parametrize(
+    ("first_problems", "more", "steps"),
+    [((0, 10), {}, {None}), ((0, 10), {"reward": 1}, {1, 2}), ((0, 0), {}, {1, 2})],
+    ids=["two sets of problems", "with a reward", "the same problems"],
+)
+def test_a_word_that_also_numbers_problem_sets_needs_evidence(
+    word: str, first_problems: tuple[int, int], more: dict[str, Any], steps: set[int | None], tmp_path: Path
+) -> None:
+    for number, start in enumerate(first_problems, 1):
+        lines = (json.dumps(record(start + i, id=i, **more)) + "\n" for i in range(3))
+        (tmp_path / f"{word}{number}.jsonl").write_text("".join(lines))
+    rows = list(read_rows([tmp_path]))
+    assert (len(rows), set(map(step_of, rows))) == (6, steps)
+
+
+@pytest.mark.parametrize(
+    ("names", "warns"),
+    [
+        (("base/a", "checkpoint-500/a"), True),
+        (("checkpoint-500/a", "checkpoint-500/b"), False),
+        (("seed1/a", "seed2/a"), False),
+    ],
+)
+def test_warns_if_only_some_files_name_a_step(names: tuple[str, str], warns: bool, tmp_path: Path) -> None:
+    counts, files = ReadCounts(), [f"{name}.jsonl" for name in names]
+    write(tmp_path, *files)
+    assert len(list(read_rows([tmp_path / name for name in files], counts=counts))) == 2
+    assert any("names none, so their samples vote together" in note for note in counts.notes) == warns
+
+
 @pytest.mark.parametrize(
     ("records", "steps"),
     [
