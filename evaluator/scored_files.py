@@ -10,8 +10,8 @@ from typing import Any
 
 from quorum.errors import InputError, Unavailable
 from quorum.evaluator.generative.reply_evaluator import share, writes_replies
-from quorum.models.capabilities import check_problems, num_checks, score_problems
-from quorum.models.protocols import Evaluator
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.evaluator_calls import check_problems, score_problems
 from quorum.models.score_checks import has_failed
 from quorum.runs.batches import Backend, chunk_of, here, make_rows
 from quorum.runs.shards import Journal
@@ -88,7 +88,7 @@ def _with_text(rows: Sequence[Row]) -> Iterator[Row]:
 
 
 def score_file(
-    evaluator: Evaluator,
+    evaluator: BaseEvaluator,
     rows: StoredRows,
     output: Path,
     *,
@@ -156,12 +156,12 @@ def _has_failures(rows: Sequence[Row], *, column: str) -> bool:
     return any(has_failed(getattr(row, column, None)) for row in rows)
 
 
-def rows_in_chunk(evaluator: Evaluator, rows: StoredRows, chunk: tuple[int, int] | None) -> int:
+def rows_in_chunk(evaluator: BaseEvaluator, rows: StoredRows, chunk: tuple[int, int] | None) -> int:
     """The number of rows that `score_file` scores for a chunk."""
     return sum(block.num_rows for block in chunk_of(_blocks(evaluator, rows), chunk))
 
 
-def _blocks(evaluator: Evaluator, rows: StoredRows) -> list[RowBlock]:
+def _blocks(evaluator: BaseEvaluator, rows: StoredRows) -> list[RowBlock]:
     """The rows in the parts that are scored and saved together."""
     size = REPLIES_PER_BLOCK if writes_replies(evaluator) else ROWS_PER_BLOCK
     return rows.blocks(max(1, size // max(rows.most_per_problem, 1)))
@@ -180,7 +180,7 @@ def _problems(rows: Iterable[Row]) -> list[_Problem]:
 
 
 def _scored_block(
-    evaluator: Evaluator,
+    evaluator: BaseEvaluator,
     blocks: Sequence[Iterable[Row]],
     *,
     scorer: RowScorer | None,
@@ -193,7 +193,7 @@ def _scored_block(
 
 
 def scored_rows(
-    evaluator: Evaluator,
+    evaluator: BaseEvaluator,
     rows: Sequence[Row],
     *,
     scorer: RowScorer | None = None,
@@ -255,14 +255,15 @@ def _without_choice(row: Row) -> Row:
 
 
 def _scores(
-    evaluator: Evaluator, scorer: RowScorer | None, problems: Sequence[_Problem]
+    evaluator: BaseEvaluator, scorer: RowScorer | None, problems: Sequence[_Problem]
 ) -> Iterator[tuple[int, list[Fields]]]:
     """(index of the problem, new fields of its rows), without the rows whose sampling failed."""
     drawn = [[row for row in problem.rows if row.finish_reason != "error"] for problem in problems]
     if scorer is not None:
         return ((number, scorer(rows) if rows else []) for number, rows in enumerate(drawn))
     solved = [(p.rows[0].problem, [row.generation for row in rows]) for p, rows in zip(problems, drawn, strict=True)]
-    if (size := num_checks(evaluator)) == 1:
+    size = evaluator.num_checks
+    if size == 1:
         return ((number, [{SCORE: score} for score in scores]) for number, scores in score_problems(evaluator, solved))
     checks = [(problem, list(itertools.product(texts, range(size)))) for problem, texts in solved]
     results = check_problems(evaluator, checks)

@@ -13,6 +13,7 @@ from quorum.evaluator.own_reply import untrained_reply
 from quorum.evaluator.reward_models.formats import RLHFLOW_ORM, is_named_orm
 from quorum.evaluator.reward_models.step_tags import StepTagModel, find_step_tags
 from quorum.evaluator.verdict import LabelAudit, VerdictQuestion, VerdictTokens, audit_labels, score_of, solution_tokens
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.loading import load_model, threads_for
 from quorum.models.prompts import DEFAULT_VERDICT, TokenIds, VerdictPrompt
 from quorum.models.pytorch.reader import Reader
@@ -104,7 +105,7 @@ class LikelihoodModel:
         return [None if logprob is None else math.exp(logprob) for logprob in self.logprobs(problem, solutions)]
 
 
-class Scorer:
+class Scorer(BaseEvaluator):
     """An evaluator that runs in this process.
 
     Args:
@@ -113,6 +114,9 @@ class Scorer:
         calibrate: maps raw scores to probabilities; None keeps raw scores.
         note: what users should know about the scores.
     """
+
+    name: str
+    note: str | None = None
 
     def __init__(
         self,
@@ -168,8 +172,11 @@ class Scorer:
 
     @property
     def scores_steps(self) -> bool:
-        """Whether the model is a process reward model."""
         return isinstance(self.model, StepTagModel)
+
+    @property
+    def torch_model(self) -> Any:
+        return self.model.reader.model
 
     @property
     def only_ranks(self) -> bool:

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Protocol, cast
+from typing import TYPE_CHECKING, Protocol
 
 from quorum.answers import as_asked
 from quorum.answers.policy import Policy
@@ -12,8 +12,10 @@ from quorum.generator.methods.independent import INDEPENDENT
 from quorum.generator.methods.method import Method, Task
 from quorum.generator.rounds import Rounds, readable
 from quorum.generator.rows import kept_fields, sample_row
-from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
-from quorum.models.capabilities import criticize
+from quorum.models import Completion, Request, Sampler, SamplingParams
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.base_sampler import BaseSampler, as_sampler
+from quorum.models.evaluator_calls import criticize
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
 from quorum.models.protocols import Critique
 from quorum.problems import ProblemRow
@@ -24,7 +26,7 @@ from quorum.seeds import sample_seed
 from quorum.types import Candidate
 
 if TYPE_CHECKING:
-    from quorum.models.transformers_engine import TransformersEngine
+    pass
 
 PROBLEMS_PER_CALL, SAMPLES_PER_CALL = 32, 512  # at least. The last samples of a batch are slow, because they are few
 CRITIQUE_FIELDS = {"text": "critique", "score": "critique_score", "num_tokens": "num_critique_tokens"}
@@ -76,7 +78,7 @@ class SamplingPlan:
     stop: Stop | None = None
     method: Method = INDEPENDENT
     num_rounds: int = 1
-    critic: Evaluator | None = None
+    critic: BaseEvaluator | None = None
     policy: Policy = Policy()
 
     @property
@@ -114,10 +116,11 @@ def sample_rows(
         QuorumError: the engine fails for every problem, or did not return all samples. Some problems may fail, for
             example because they are too long.
     """
+    sampler = as_sampler(sampler)
     batch = SampleBatch(sampler, problems, plan, on_completion, journal)
     rows: dict[Key, Row] = {}
     samples = _next_samples(plan, rows, range(len(problems)))
-    if plan.greedy and plan.stop is None and plan.num_rounds == 1 and hasattr(type(sampler), "sample_with_greedy"):
+    if plan.greedy and plan.stop is None and plan.num_rounds == 1 and sampler.batches_greedy:
         samples = dict.fromkeys(samples, range(plan.rows_per_problem))
     while samples:
         rows |= batch.sampled(plan.params, samples)
@@ -200,7 +203,7 @@ class SampleBatch:
 
     def __init__(
         self,
-        sampler: Sampler,
+        sampler: BaseSampler,
         problems: Sequence[ProblemRow],
         plan: SamplingPlan,
         on_completion: Callable[[Completion], None] | None,
@@ -279,7 +282,7 @@ class SampleBatch:
         greedy = [len(r.seeds) - 1 if self._plan.greedy_sample in (r.samples or ()) else None for r in requests]
         if params.temperature == 0 or set(greedy) == {None}:
             return self._sampler.sample(requests, params)
-        return cast("TransformersEngine", self._sampler).sample_with_greedy(requests, params, greedy)
+        return self._sampler.sample_with_greedy(requests, params, greedy)
 
     def _prompt(self, index: int) -> SolutionPrompt:
         return self._plan.prompt.for_code() if self._problems[index].tests else self._plan.prompt

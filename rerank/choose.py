@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from quorum.errors import InputError
-from quorum.models.capabilities import runs_model
+from quorum.models.base_evaluator import as_evaluator
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.clusters import SUM_DECIMALS, Cluster, is_scored, largest_clusters
 from quorum.reranking.options import SelectorOptions, make_selector
@@ -183,6 +183,7 @@ def choose_given(samples: CandidateSet, options: SelectorOptions, evaluator: "Ev
     Raises:
         InputError: see `make_selector`; or a reranker cannot read these solutions.
     """
+    evaluator = as_evaluator(evaluator)
     selector = make_selector(
         options if evaluator is not None else replace(options, calibrations=None),
         evaluator,
@@ -194,7 +195,7 @@ def choose_given(samples: CandidateSet, options: SelectorOptions, evaluator: "Ev
         raise InputError("the evaluator compares the solutions with the question. Pass it as `problem`.")
     scorer = CachedScorer(evaluator, samples.problem)
     choice = choose_answer(selector, samples, scorer=scorer, max_risk=options.max_risk)
-    if isinstance(scorer.error, InputError) and not runs_model(evaluator):
+    if isinstance(scorer.error, InputError) and not (evaluator is not None and evaluator.runs_model):
         raise scorer.error
     return choice
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from quorum.errors import InputError, unknown
-from quorum.models.capabilities import num_checks, scores_alone
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.reranking.display.names import MOST_PROBABLE
 from quorum.reranking.scoring_rules import ALL, EXACT, SCORING_RULES
 from quorum.reranking.selector import SELECTORS, HasSelector, Selector, selector_name
@@ -22,7 +22,6 @@ from quorum.reranking.strategies import (
 from quorum.reranking.strategy_selector import Calibration, ComparisonSelector, StrategySelector
 
 if TYPE_CHECKING:
-    from quorum.models import Evaluator
     from quorum.reranking.stopping import StopRule
 
 
@@ -49,7 +48,7 @@ class SelectorOptions:
 
 def make_selector(
     options: SelectorOptions,
-    evaluator: "Evaluator | HasSelector | None" = None,
+    evaluator: BaseEvaluator | None = None,
     *,
     has_scores: bool | None = None,
     stop: "StopRule | None" = None,
@@ -75,7 +74,7 @@ def make_selector(
         if own is None or own.description != MOST_PROBABLE:
             raise InputError("strategy reranker needs a reranker. Name its file with --evaluator.")
         name = own.name
-    if stop is not None and evaluator is not None and not scores_alone(evaluator):
+    if stop is not None and evaluator is not None and not evaluator.scores_alone:
         raise cannot_score_alone("--stop", evaluator)
     if own is not None and name in (None, own.name) and stop is None:
         selector = own
@@ -97,9 +96,12 @@ def make_selector(
     return _with_scoring(selector, options, evaluator, stop)
 
 
-def _with_scoring(selector: Selector, options: SelectorOptions, evaluator: object, stop: "StopRule | None") -> Selector:
+def _with_scoring(
+    selector: Selector, options: SelectorOptions, evaluator: BaseEvaluator | None, stop: "StopRule | None"
+) -> Selector:
     """The selector with its scoring rule. A default gives way where a rule that the user names is refused."""
-    rule = options.scoring or (EXACT if num_checks(evaluator) > 1 else ALL)
+    has_checks = evaluator is not None and evaluator.num_checks > 1
+    rule = options.scoring or (EXACT if has_checks else ALL)
     if rule not in SCORING_RULES:
         raise unknown("scoring rule", rule, SCORING_RULES)
     if rule == ALL:
@@ -142,11 +144,9 @@ def _default(has_scores: bool, stop: "StopRule | None") -> str:
     return WEIGHTED_VOTE if stop is not None and stop.needs_vote else DEFAULT_STRATEGY
 
 
-def _strategy(
-    name: str, options: SelectorOptions, evaluator: "Evaluator | HasSelector | None", *, is_calibrated: bool
-) -> Selector:
+def _strategy(name: str, options: SelectorOptions, evaluator: BaseEvaluator | None, *, is_calibrated: bool) -> Selector:
     strategy, kind = STRATEGIES[name], StrategySelector
-    if evaluator is not None and not scores_alone(evaluator) and strategy.needs_scores:
+    if evaluator is not None and not evaluator.scores_alone and strategy.needs_scores:
         if isinstance(evaluator, HasSelector):  # its scores include the votes, which would count twice
             raise cannot_score_alone(f"strategy {name}", evaluator)
         kind = ComparisonSelector

@@ -7,7 +7,7 @@ import socket
 import sys
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
-from functools import cache
+from functools import cache, partial
 from importlib.metadata import version
 from types import FrameType
 
@@ -22,6 +22,7 @@ from quorum.server.cache import Cache
 from quorum.server.clients.admission import Admission
 from quorum.server.clients.api_keys import ApiKeys
 from quorum.server.clients.connection import BoundedProtocol
+from quorum.server.defaults import default_n
 from quorum.server.errors import handle_http_error, handle_invalid_request
 from quorum.server.history.store import SolveHistory
 from quorum.server.metrics import ServerMetrics
@@ -33,6 +34,7 @@ from quorum.server.service import Service
 from quorum.server.settings import ServeSettings
 from quorum.server.worker import Models
 from quorum.server.worker.process import WorkerProcess
+from quorum.terminal import inert
 
 TEXT_JOBS = 4  # run at once; they share one process
 
@@ -57,7 +59,7 @@ def create_app(
         settings=settings,
         keys=ApiKeys(settings),
         metrics=metrics,
-        worker=WorkerProcess(load, preload=preload, metrics=metrics),
+        worker=WorkerProcess(load, preload=preload, metrics=metrics, fit_samples=partial(default_n, settings)),
         text_worker=WorkerProcess(Models, preload=preload, metrics=metrics),
         admission=Admission(settings.max_active, settings.max_waiting, metrics),
         text_admission=Admission(TEXT_JOBS, settings.max_waiting, metrics),
@@ -134,6 +136,8 @@ class DrainingServer(uvicorn.Server):
         worker = self._service.worker
         if worker.is_ready and not self._is_announced:
             self._is_announced = True
+            for line in self._service.first_lines:
+                print(inert(line), file=sys.stderr)
             print("ready", file=sys.stderr, flush=True)
         return worker.failure is not None or await super().on_tick(counter)
 

@@ -1,4 +1,8 @@
-"""What a question gets where its request does not say: the number and length of samples, and the time limit."""
+"""What a question gets where its request does not say: the number and length of samples, and the time limit.
+
+`model` is what the worker says about its generator: the `Defaults` from `quorum/solving/defaults.py`, and more. These
+functions fit them to one request and to the server's limits.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -10,7 +14,6 @@ from quorum.server.settings import ServeSettings
 from quorum.solving.options import DEFAULTS, SolverOptions
 
 WHOLE_TOKENS = 32_768  # for one sample of a reasoning model; Qwen3's card recommends this length
-TIMEOUT_S = 60.0
 PYTHON_S = 240.0  # for the calls of a sample
 SLOW_TOKENS_PER_S = 10  # of one sample on a busy server
 SLOW_CHARACTERS_PER_S = 4_000  # that an evaluator reads
@@ -37,6 +40,17 @@ def request_defaults(settings: ServeSettings) -> dict[str, Any]:
     options = SolverOptions.from_dict(settings.solver_options()).as_dict()
     of_models = ("device", *GeneratorOptions.model_fields)
     return {name: value for name, value in options.items() if value != DEFAULTS[name] and name not in of_models}
+
+
+def default_stop(settings: ServeSettings, model: Mapping[str, Any]) -> str:
+    """The stopping rule of requests that set none and can stop early; NONE if there is none."""
+    stop: str = settings.default_stop or model["stop"]
+    return stop
+
+
+def default_n(settings: ServeSettings, model: Mapping[str, Any]) -> int:
+    """Samples per question if a request does not say."""
+    return sample_size(settings, model, n=None, max_tokens=None).n
 
 
 def sample_size(settings: ServeSettings, model: Mapping[str, Any], *, n: int | None, max_tokens: int | None) -> Size:
@@ -81,7 +95,7 @@ def token_limit(settings: ServeSettings, model: Mapping[str, Any]) -> int:
 
 
 def solve_timeout_s(settings: ServeSettings, model: Mapping[str, Any], *, max_tokens: int, rounds: int = 1) -> float:
-    """`timeout_s`, or a minute; for a reasoning model, long enough to write whole samples slowly.
+    """`timeout_s`, or that of the models; for a reasoning model, long enough to write whole samples slowly.
 
     The default is longer with Python, and for each later round and its critiques.
 
@@ -91,9 +105,9 @@ def solve_timeout_s(settings: ServeSettings, model: Mapping[str, Any], *, max_to
     whole_s = rounds * max_tokens / SLOW_TOKENS_PER_S if model["reasons"] else 0.0
     method, num_rounds = find_method(settings.method, settings.rounds)
     num_steps = num_rounds * (1 + method.needs_critiques)
-    return settings.timeout_s or num_steps * (max(TIMEOUT_S, whole_s) + PYTHON_S * settings.run_code)
+    return settings.timeout_s or num_steps * (max(model["timeout_s"], whole_s) + PYTHON_S * settings.run_code)
 
 
-def score_timeout_s(settings: ServeSettings, num_characters: int) -> float:
-    """`timeout_s`, or a minute, or long enough to read the solutions slowly."""
-    return settings.timeout_s or max(TIMEOUT_S, num_characters / SLOW_CHARACTERS_PER_S)
+def score_timeout_s(settings: ServeSettings, model: Mapping[str, Any], num_characters: int) -> float:
+    """`timeout_s`, or that of the models, or long enough to read the solutions slowly."""
+    return settings.timeout_s or max(model["timeout_s"], num_characters / SLOW_CHARACTERS_PER_S)

@@ -19,7 +19,7 @@ from quorum.server.clients.admission import Admission
 from quorum.server.clients.api_keys import ApiKeys
 from quorum.server.clients.connection import unless_disconnected
 from quorum.server.clients.request_context import RequestContext, context_of
-from quorum.server.defaults import TIMEOUT_S, request_defaults, sample_size, score_timeout_s, token_limit
+from quorum.server.defaults import default_n, request_defaults, score_timeout_s, token_limit
 from quorum.server.errors import retry_later
 from quorum.server.health import ModelServerHealth
 from quorum.server.history.store import SolveHistory
@@ -27,7 +27,9 @@ from quorum.server.metrics import ServerMetrics
 from quorum.server.settings import ServeSettings
 from quorum.server.worker import Event
 from quorum.server.worker.process import Events, ShuttingDown, TimeLimit, WorkerLost, WorkerProcess, next_event
-from quorum.server.worker.rescue import arrived_samples
+from quorum.server.worker.rescue import arrived_samples, last_stage
+from quorum.solving.defaults import TIMEOUT_S, Defaults, summary
+from quorum.solving.options import SolverOptions
 
 VOTE_S = 3.0  # after the time limit, to choose without the scores
 MAX_TOOL_TURNS = 10_000
@@ -75,7 +77,17 @@ class Service:
     @property
     def default_n(self) -> int:
         """Samples per question if a request does not say."""
-        return sample_size(self.settings, self.worker.sampling, n=None, max_tokens=None).n
+        return default_n(self.settings, self.worker.sampling)
+
+    @property
+    def first_lines(self) -> list[str]:
+        """What is on once the models have loaded, and what the operator could turn on."""
+        model, names = self.worker.sampling, self.worker.models
+        defaults = Defaults(
+            n=self.default_n, stop=model["stop"], recalculate=model["recalculate"], can_race=model["can_race"]
+        )
+        options = SolverOptions.from_dict(self.settings.solver_options())
+        return summary(defaults, options, generator=names["generator"], evaluator=names["evaluator"])
 
     @asynccontextmanager
     async def model_job(
@@ -128,6 +140,7 @@ class Service:
             raise WorkerLost
         now, models = time.monotonic(), {role: self.worker.models[role] for role in ("generator", "evaluator")}
         fields = fields | {"samples": samples, "models": models, "is_chat": bool(chat), "took_s": now - context.started}
+        fields["stage"] = last_stage(seen)
         deadline = now + TEXT_TIMEOUT_S
         return await _result(_job(self.text_admission, self.text_worker, "vote", fields, deadline), deadline)
 
@@ -140,7 +153,7 @@ class Service:
         self, request: Request, task: str, fields: dict[str, Any], *, texts: Sequence[str]
     ) -> dict[str, Any]:
         """Run a job in which the evaluator reads some texts. Each counts as one token of the API key's budget."""
-        deadline = time.monotonic() + score_timeout_s(self.settings, sum(map(len, texts)))
+        deadline = time.monotonic() + score_timeout_s(self.settings, self.worker.sampling, sum(map(len, texts)))
         job = self.model_job(context_of(request), task, fields, num_tokens=len(texts), deadline=deadline)
         result = self._result_or_vote if task == "rerank" else _result
         return await unless_disconnected(request.receive, result(job, deadline))

@@ -68,7 +68,7 @@ class ServeSettings(Section):
         GeneratorOptions(), description="Prompt and sampling, as in `quorum solve`. Requests may override some of it."
     )
     run_code: bool = Field(False, description="Give each sample a Python interpreter in a sandbox.")
-    method: str | None = Field(None, description="`aggregate` or `refine`; null: independent samples.")
+    method: str | None = Field(None, description="`cascade`, `aggregate` or `refine`; null: independent samples.")
     rounds: int | None = Field(None, ge=1, description="Most rounds of `method`, including the first; null: 3.")
     policy: Policy = Field(
         Policy(), description="Which answers are equal, such as `{percent: fraction}`; see `quorum report`."
@@ -85,15 +85,19 @@ class ServeSettings(Section):
         None,
         ge=1,
         le=256,
-        description="Samples per question if the request doesn't set `n`. By default 32, or fewer if the generator is "
-        "slow on this machine, if it reasons, or if the reranker learned from fewer.",
+        description="Samples per question if the request doesn't set `n`. By default 32, or 8 for a slow generator; "
+        "fewer if it reasons, or if the reranker learned from fewer.",
     )
     default_strategy: str | None = Field(None, description="For requests that do not set `strategy`.")
     default_k: int = Field(DEFAULT_K, ge=1, le=256, description="For requests that do not set `k`.")
     default_top_n: int = Field(DEFAULT_TOP_N, ge=1, le=256, description="For requests that do not set `top_n`.")
-    default_stop: str | None = Field(None, description="For requests that set no `stop` and can stop early.")
+    default_stop: str | None = Field(
+        None, description="For requests that set no `stop` and can stop early; null: a race for a slow generator."
+    )
     default_max_risk: float | None = Field(None, gt=0, lt=1, description="For requests that do not set `max_risk`.")
-    default_recalculate: bool | None = Field(None, description="For questions that do not set `recalculate`.")
+    default_recalculate: bool | None = Field(
+        None, description="For questions that do not set `recalculate`; null: on for a slow generator."
+    )
     default_scoring: ScoringName | None = Field(None, description="For requests that do not set `scoring`.")
     default_seed: int = Field(0, ge=0, lt=2**53, description="For requests that do not set `seed`.")
     max_active: int = Field(32, ge=1, le=1024, description="Requests that can use the models at once.")
@@ -110,7 +114,7 @@ class ServeSettings(Section):
         gt=0,
         le=MAX_TIMEOUT_S,
         description="Time limit of requests that do not set one. "
-        "By default 60, and more for a reasoning model and long solutions.",
+        "By default 60, or 3600 for a slow model, and more for a reasoning model and long solutions.",
     )
     body_timeout_s: float = Field(15.0, gt=0, description="Time for a request body to arrive, per 4 MiB.")
     keep_alive_s: float = Field(10.0, gt=0, description="Time between keep-alive comments in a silent stream.")

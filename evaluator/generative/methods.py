@@ -28,9 +28,10 @@ from quorum.evaluator.generative.reply_evaluator import (
     request_failed,
     share,
 )
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.names import CLAIMS, COMPARE, NUM_VERDICTS, PROGRAMS, VERDICTS
 from quorum.models.prompts import quoted
-from quorum.models.protocols import Completion, Critique, Request, Sampler
+from quorum.models.protocols import Completion, Critique, Request
 from quorum.programs.execution import execute, number_text
 from quorum.programs.solutions import program_in, read_answer
 from quorum.samples.fields.chat import bare_solution
@@ -117,13 +118,13 @@ Claims = Mapping[tuple[str, str], Sequence[str]]
 """The claims by problem and solution."""
 
 
-def written_verdicts(sampler: Sampler) -> ReplyEvaluator:
+def written_verdicts(sampler: BaseSampler) -> ReplyEvaluator:
     """The evaluator that asks a model for written verdicts."""
     return WrittenVerdicts(sampler, VERDICTS, ask_for_verdicts, {"correct": True, "incorrect": False})
 
 
 class WrittenVerdicts(ReplyEvaluator):
-    """Verdicts that can be asked for one by one; see `CheckingEvaluator`. The number of a check is its seed."""
+    """Verdicts that can be asked for one by one. The number of a check is its seed."""
 
     num_checks = NUM_VERDICTS
 
@@ -133,7 +134,7 @@ class WrittenVerdicts(ReplyEvaluator):
         return self._answered([_ask_for_checks(problem, checks) for problem, checks in problems])
 
     def critiques(self, solutions: Sequence[tuple[str, str]]) -> Iterator[tuple[int, Critique]]:
-        """The first check of each (problem, solution), with its text; see `quorum.models.capabilities.criticize`."""
+        """The first check of each (problem, solution), with its text."""
         requests = [_request(_VERDICT, problem=problem, solution=bare_solution(text)) for problem, text in solutions]
         for reply in self.sampler.sample(requests, PARAMS) if requests else ():
             num_tokens = reply.num_tokens + reply.num_prompt_tokens
@@ -167,7 +168,7 @@ def ask_for_verdicts(problem: str, solutions: Sequence[str]) -> Questions:
     return Questions([_request(_VERDICT, seeds, problem=problem, solution=text) for text in distinct], scores)
 
 
-def comparisons(sampler: Sampler) -> ReplyEvaluator:
+def comparisons(sampler: BaseSampler) -> ReplyEvaluator:
     """The evaluator that lets a model compare solutions."""
     return Comparisons(sampler, COMPARE, ask_for_comparisons, {"1": True, "2": False})
 
@@ -209,7 +210,7 @@ def ask_for_comparisons(problem: str, solutions: Sequence[str]) -> Questions:
     return Questions(requests, scores)
 
 
-def claims(sampler: Sampler) -> "ClaimEvaluator":
+def claims(sampler: BaseSampler) -> "ClaimEvaluator":
     """The evaluator that lets a model check the claims of solutions."""
     return ClaimEvaluator(sampler, CLAIMS, ask_about_claims, {"holds": True, "refuted": False})
 
@@ -255,7 +256,7 @@ class ClaimEvaluator(ReplyEvaluator):
         ]
 
 
-def translations(sampler: Sampler) -> "ProgramEvaluator":
+def translations(sampler: BaseSampler) -> "ProgramEvaluator":
     """The evaluator that lets a model write solutions as programs."""
     return ProgramEvaluator(sampler, PROGRAMS, ask_for_programs, {})
 
@@ -296,7 +297,7 @@ def _request(template: str, seeds: tuple[int, ...] = (0,), **texts: str) -> Requ
     return Request(template.format(**{name: quoted(text) for name, text in texts.items()}), seeds)
 
 
-METHODS: Mapping[str, Callable[[Sampler], ReplyEvaluator]] = {
+METHODS: Mapping[str, Callable[[BaseSampler], ReplyEvaluator]] = {
     VERDICTS: written_verdicts,
     COMPARE: comparisons,
     CLAIMS: claims,

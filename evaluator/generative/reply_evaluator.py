@@ -8,19 +8,23 @@ import re
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from quorum.evaluator.verdict import score_of
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.names import ASKING
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS, VerdictPrompt
 from quorum.models.protocols import (
+    BaseSampler,
     Completion,
     Evaluator,
     LabelScorer,
     Request,
-    Sampler,
     SamplingParams,
 )
 from quorum.models.remote.errors import TOO_LONG
+from quorum.models.speed import keeps_waiting
 from quorum.samples.fields.chat import bare_solution
 
 # Greedy reasoning models repeat themselves without end. Five alternatives hold both verdicts, unless one is certain.
@@ -60,7 +64,7 @@ def request_failed(completion: Completion) -> bool:
 
 
 @dataclass
-class ReplyEvaluator:
+class ReplyEvaluator(BaseEvaluator):
     """An evaluator that asks a language model for verdicts in writing.
 
     Attributes:
@@ -72,7 +76,7 @@ class ReplyEvaluator:
         num_replies, num_unclear: replies so far, and those without a verdict.
     """
 
-    sampler: Sampler
+    sampler: BaseSampler
     method: str
     ask: Callable[[str, Sequence[str]], Questions]
     words: Mapping[str, bool]
@@ -98,7 +102,19 @@ class ReplyEvaluator:
         error = f" The first error: {self._error}" if self._error else ""
         return f"{self.num_unclear:,} of {self.num_replies:,} replies of {self.sampler.name} had no verdict.{error}"
 
-    def for_request(self, sampler: Sampler | None = None) -> "ReplyEvaluator":
+    @property
+    def asked_sampler(self) -> BaseSampler:
+        return self.sampler
+
+    @property
+    def is_slow(self) -> bool:
+        return keeps_waiting(self.sampler)
+
+    @property
+    def torch_model(self) -> Any | None:
+        return self.sampler.torch_model
+
+    def for_request(self, sampler: BaseSampler | None = None) -> "ReplyEvaluator":
         """A copy whose counts start at 0."""
         return replace(self, sampler=sampler or self.sampler)
 
@@ -217,7 +233,7 @@ Calibrate = Callable[[float], float]
 UNTRAINED = "Unless {} was trained to judge solutions, its scores say little. Ask it in writing with verdicts:MODEL."
 
 
-class LabelEvaluator:
+class LabelEvaluator(BaseEvaluator):
     """An evaluator that sends verdict prompts to an engine.
 
     Args:
@@ -226,6 +242,8 @@ class LabelEvaluator:
         calibrate: maps raw scores to probabilities; None keeps raw scores.
         note: what users should know about the scores.
     """
+
+    note: str | None = None
 
     def __init__(
         self,
@@ -246,12 +264,8 @@ class LabelEvaluator:
 
     @property
     def num_tokens(self) -> int:
-        """Number of tokens that the engine reports having processed, or 0 if it does not report any."""
-        return int(getattr(self._engine, "num_tokens", 0))
-
-    def for_request(self, sampler: Sampler | None = None) -> "LabelEvaluator":
-        """Requests to a server can share it, since they count no tokens."""
-        return self
+        """Engines do not count the tokens of these prompts."""
+        return 0
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         """P(correct) of each solution; None if the engine cannot process it, NaN if it returns no number.

@@ -8,7 +8,7 @@ Shapes: L layers, F values of a layer; see `mean_values`.
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
 from safetensors.torch import load_file
 from torch import Tensor
@@ -16,6 +16,7 @@ from torch import Tensor
 from quorum.errors import InputError
 from quorum.evaluator.calibration import calibration_of
 from quorum.evaluator.generative.reply_evaluator import Calibrate
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.loading import LoadedModel, full_name, load_model, threads_for
 from quorum.models.model_folder import PROBE, read_card
 from quorum.models.prompts import PromptEncoder, SolutionPrompt, TokenIds, uses_chat
@@ -60,7 +61,7 @@ class ValueReader:
         return tuple(self._tokenizer(text, add_special_tokens=False)["input_ids"])
 
 
-class Probe:
+class Probe(BaseEvaluator):
     """An evaluator that computes scores from a model's cached values.
 
     Args:
@@ -70,6 +71,8 @@ class Probe:
         name: shown in reports.
         calibrate: maps raw scores to probabilities; None keeps raw scores.
     """
+
+    name: str
 
     def __init__(
         self, values: ValueReader, weights: Tensor, bias: float, *, name: str, calibrate: Calibrate | None = None
@@ -119,6 +122,10 @@ class Probe:
         calibration = calibration_of(card, name=str(folder)) if calibrated else None
         calibrate = calibration.scores if calibration else None
         return cls(values, tensors["weights"], float(tensors["bias"]), name=str(folder), calibrate=calibrate)
+
+    @property
+    def torch_model(self) -> Any:
+        return self.model.reader.model
 
     @property
     def num_tokens(self) -> int:

@@ -15,6 +15,7 @@ from quorum.evaluator.generative.reply_evaluator import Calibrate
 from quorum.evaluator.reward_models.formats import PLAIN, QWEN_PRM, QWEN_RM, SKYWORK_PRM, RewardFormat, format_by_name
 from quorum.evaluator.reward_models.heads import load_reward_model
 from quorum.evaluator.reward_models.scale import PRODUCTS, RAW_REWARDS, STEP_MARKER, RewardScale, steps_of
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.loading import LoadedModel, evaluator_precision, threads_for
 from quorum.models.pytorch.batches import split_padded
 from quorum.models.pytorch.reader import TOKENS_PER_BATCH_CPU, TOKENS_PER_BATCH_GPU
@@ -101,7 +102,7 @@ class SolutionEncoder:
         return tokens
 
 
-class RewardModel:
+class RewardModel(BaseEvaluator):
     """An evaluator that runs a reward model in this process.
 
     Args:
@@ -111,6 +112,9 @@ class RewardModel:
         step_score: how the scores of the steps become one score; None follows the format.
         calibrate: maps scores to probabilities; None keeps them.
     """
+
+    name: str
+    num_tokens: int
 
     def __init__(
         self,
@@ -162,8 +166,11 @@ class RewardModel:
 
     @property
     def scores_steps(self) -> bool:
-        """Whether the model is a process reward model."""
         return self._encode.has_steps
+
+    @property
+    def torch_model(self) -> Any:
+        return self.model
 
     @property
     def only_ranks(self) -> bool:
@@ -172,7 +179,6 @@ class RewardModel:
 
     @property
     def note(self) -> str | None:
-        """What users should know about the scores."""
         return f"{self.name} {PRODUCTS if self.scores_steps else RAW_REWARDS}" if self.only_ranks else None
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:

@@ -26,6 +26,7 @@ from quorum.evaluator.reward_models.scale import (
     correct_label,
     steps_of,
 )
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.protocols import ErrorReply
 from quorum.models.remote.api_keys import key_advice, without_secrets
 from quorum.models.remote.connection import Connection
@@ -211,7 +212,7 @@ def sglang(tokenizer: Any | None) -> Endpoint:
     )
 
 
-class RewardServer:
+class RewardServer(BaseEvaluator):
     """An evaluator that sends solutions to servers of one reward model.
 
     Args:
@@ -224,6 +225,9 @@ class RewardServer:
     Raises:
         InputError: the model has more than two labels, or `step_score` is given and it scores no steps.
     """
+
+    name: str
+    num_tokens: int
 
     def __init__(
         self,
@@ -255,15 +259,17 @@ class RewardServer:
         self._step_score = step_score or self._format.step_score
         self._scores_tokens = not self._has_markers and len(numbers) > 1 and num_labels == len(("wrong", "correct"))
         self._is_reward = num_labels == 1 and not self._has_markers
-        self.only_ranks = self._is_reward or self._step_score == "prod"
         if num_labels > len(("wrong", "correct")):
             raise InputError(f"{url}: the model has {num_labels} labels. An evaluator has one or two.")
         if step_score is not None and not self._has_markers and not self._scores_tokens:
             raise InputError(f"{url}: the model scores whole solutions, not steps. Leave out `{step_score}:`.")
 
     @property
+    def only_ranks(self) -> bool:
+        return self._is_reward or self._step_score == "prod"
+
+    @property
     def note(self) -> str | None:
-        """What users should know about the scores."""
         notes = [RAW_REWARDS if self._is_reward else PRODUCTS] if self.only_ranks else []
         notes += [] if self._endpoint.takes_chat or self._endpoint.path in _PAIRED else [PLAIN_TEXT]
         return " ".join(f"{self.name} {note}" for note in notes) or None

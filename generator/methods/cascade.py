@@ -1,7 +1,7 @@
 """The cascade: a few short programs first, and solutions in words only if those are unsure.
 
 A program has a fifth of the tokens, and its arithmetic is exact. This file says how programs are asked for and when
-they are sure; `quorum/solving/cascade.py` draws them.
+they are sure; `quorum/solving/first_stage.py` draws them.
 
 Source: programs with named steps, arXiv:2211.12588; agreement as the gate of a cascade, arXiv:2310.03094.
 """
@@ -12,16 +12,14 @@ from dataclasses import replace
 from decimal import Decimal
 
 from quorum.arithmetic.numerals import numerals
-from quorum.generator.methods.method import Method
-from quorum.models import Sampler, SamplingParams
-from quorum.models.capabilities import program_writer
-from quorum.models.prompts import NEXT_PROBLEM, TRAINED_PROMPT, SolutionPrompt
+from quorum.generator.methods.method import FirstStage, Method
+from quorum.models import SamplingParams
+from quorum.models.prompts import NEXT_PROBLEM, SolutionPrompt
 from quorum.problems.templates import PROMPTS
 from quorum.programs.solutions import program_in
 from quorum.programs.worked import WorkedSolution, worked_solution
 from quorum.types import Candidate
 
-CASCADE = Method("cascade", tries_programs=True)
 MAX_PROGRAMS = 4
 MIN_VOTES = 2
 MIN_TOKEN_PROB = 0.83  # chosen for `local` by `python -m lab.studies.cascade`
@@ -57,17 +55,16 @@ _EXAMPLES = (  # some chat templates have no system message, so the instruction 
 FEW_SHOT_PROMPT = SolutionPrompt(chat=PROMPTS["problem"], examples=_EXAMPLES, solutions="programs")
 
 
-def program_source(generator: Sampler, prompt: SolutionPrompt) -> tuple[Sampler, SolutionPrompt]:
-    """The model that writes the programs, and its prompt. Only one that has not learned them needs examples."""
+def program_prompt(prompt: SolutionPrompt) -> SolutionPrompt:
+    """Only a model that has not learned to write programs needs examples."""
     if prompt.solutions == "programs":
-        return generator, prompt
-    if (trained := program_writer(generator)) is not None:
-        return trained, replace(TRAINED_PROMPT, system=prompt.system, solutions="programs")
-    return generator, replace(FEW_SHOT_PROMPT, system=prompt.system)
+        return prompt
+    return replace(FEW_SHOT_PROMPT, system=prompt.system)
 
 
-def program_params(params: SamplingParams, *, reasons: bool) -> SamplingParams:
-    """Keep programs short, unless the model has to think first."""
+def program_params(params: SamplingParams, reasons: bool) -> SamplingParams:
+    """Keep programs short, unless the model has to think first. The gate reads the probabilities of their tokens."""
+    params = replace(params, num_alternatives=1)
     if reasons:
         return params
     stop_strings = tuple(dict.fromkeys((*params.stop_strings, NEXT_PROBLEM)))
@@ -96,7 +93,7 @@ def is_sure(programs: Sequence[Candidate]) -> bool:
 
 
 def agree(programs: Sequence[Candidate]) -> bool:
-    return len(_answers(programs)) >= MIN_VOTES and not _is_disputed(programs)
+    return len(_answers(programs)) >= MIN_VOTES and not is_disputed(programs)
 
 
 def num_to_draw(programs: Sequence[Candidate]) -> int:
@@ -105,7 +102,7 @@ def num_to_draw(programs: Sequence[Candidate]) -> int:
     They only replace programs without an answer, because a majority after a dispute is often wrong.
     """
     answers = _answers(programs)
-    if programs and (_is_disputed(programs) or not answers):
+    if programs and (is_disputed(programs) or not answers):
         return 0
     missing = max(0, MIN_VOTES - len(answers))
     return missing if len(programs) + missing <= MAX_PROGRAMS else 0
@@ -115,10 +112,29 @@ def _answers(programs: Sequence[Candidate]) -> list[str]:
     return [program.answer for program in programs if program.answer is not None]
 
 
-def _is_disputed(programs: Sequence[Candidate]) -> bool:
+def is_disputed(programs: Sequence[Candidate]) -> bool:
     return len(set(_answers(programs))) > 1 or any(HAND_OVER in program.generation for program in programs)
 
 
 def _is_likely(program: Candidate) -> bool:
     """The probability of a reasoning model's tokens says little about its program."""
     return program.token_prob is None or bool(program.reasoning) or program.token_prob >= MIN_TOKEN_PROB
+
+
+CASCADE = Method(
+    "cascade",
+    first_stage=FirstStage(
+        name="programs",
+        max_samples=MAX_PROGRAMS,
+        prompt=program_prompt,
+        params=program_params,
+        read=read_program,
+        num_to_draw=num_to_draw,
+        gives_up=is_disputed,
+        is_sure=is_sure,
+        answered_note="Short programs gave this answer. Their arithmetic is exact, but they may have misread the "
+        "question.",
+        handed_over_note="Short programs did not settle the question, so solutions in words followed.",
+        unconfirmed_note="The answer is not confirmed, because the other programs failed",
+    ),
+)

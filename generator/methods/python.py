@@ -10,29 +10,38 @@ from quorum.errors import InputError
 from quorum.generator.calls.protocols import Fenced, protocol_for
 from quorum.generator.calls.transcript import Transcript
 from quorum.generator.calls.turns import BAD_CALL, Call
-from quorum.models import Completion, Request, Sampler, SamplingParams
+from quorum.models import Completion, Request, SamplingParams
+from quorum.models.base_sampler import BaseSampler, SamplerWrapper
 from quorum.models.caller import CALLER
-from quorum.models.capabilities import draws_in_tasks
 from quorum.models.remote.event_loop import event_loop, run, submit
 from quorum.models.remote.sample_tasks import Draw, in_tasks
 from quorum.programs.interpreter import Interpreter, Interpreters
 
 
-class WithPython:
+class WithPython(SamplerWrapper):
     """A generator whose samples each have an interpreter. Call `check_interpreter` first.
 
     On a server, samples advance independently. Other engines write one turn of all samples at a time, and their code
     runs meanwhile.
     """
 
-    def __init__(self, sampler: Sampler) -> None:
-        self.sampler, self.protocol = sampler, protocol_for(sampler.name)
-        self.name = f"{sampler.name} with Python"
-        self.has_slots = draws_in_tasks(sampler) is not None
+    inner: BaseSampler
+    batches_greedy = False
+
+    def __init__(self, sampler: BaseSampler) -> None:
+        self.inner, self.protocol = sampler, protocol_for(sampler.name)
+
+    @property
+    def name(self) -> str:
+        return f"{self.inner.name} with Python"
+
+    @property
+    def has_slots(self) -> bool:
+        return self.draws_in_tasks
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         """See `Sampler`. `max_tokens` limits each turn, and no turn starts once the sample has that many."""
-        if self.has_slots:
+        if self.draws_in_tasks:
             yield from in_tasks(self, requests, params)
             return
         places = [(number, sample) for number, request in enumerate(requests) for sample in range(len(request.seeds))]
@@ -41,7 +50,6 @@ class WithPython:
             yield from self._turn_by_turn(places[start : start + size], requests, params)
 
     def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
-        """See `DrawsInTasks`."""
         return _PythonDraw(self, request, sample, params)
 
     def _turn_by_turn(
@@ -62,7 +70,7 @@ class WithPython:
             while writing:
                 asked, running = [transcripts[i].request for i in writing], {}
                 own = protocol.params(params, is_first=not transcripts[writing[0]].parts, uses_http=False)
-                for part in self.sampler.sample(asked, own):
+                for part in self.inner.sample(asked, own):
                     i = writing[part.request]
                     if calls := transcripts[i].add(part):
                         running[i] = submit(_outputs(interpreters[i], calls))
@@ -124,9 +132,7 @@ class _PythonDraw:
                 self._generator.protocol = instead
 
     async def _ask(self, request: Request, sample: int, params: SamplingParams) -> Completion:
-        sampler = draws_in_tasks(self._generator.sampler)
-        assert sampler is not None
-        self._turn = sampler.draw(request, sample, params)
+        self._turn = self._generator.inner.draw(request, sample, params)
         return await self._turn.complete()
 
     def cancelled(self) -> Completion:

@@ -12,11 +12,9 @@ from pydantic import BaseModel
 from pydantic_core import to_jsonable_python
 
 from quorum.errors import InputError, explained_imports
-from quorum.loading.by_name import asked_model, model_folder
-from quorum.loading.local import LOCAL_TIMEOUT_S, is_local
-from quorum.loading.solving import resolved_options
+from quorum.loading.by_name import download, model_folder
+from quorum.loading.solving import check_options
 from quorum.models import Evaluator
-from quorum.models.names import members
 from quorum.models.remote.api_keys import with_own_keys
 from quorum.server.settings import ServeSettings, load_settings
 from quorum.solving.options import SolverOptions
@@ -72,27 +70,16 @@ def run_server(settings: ServeSettings, own_evaluator: Evaluator | None = None) 
     assert generator is not None
     evaluator = name if own_evaluator is None else own_evaluator
     model_folder(generator, "generator")  # fail before the server starts
-    options = resolved_options(generator, evaluator, SolverOptions.from_dict(settings.solver_options()))
+    options = SolverOptions.from_dict(settings.solver_options())
+    check_options(generator, evaluator, options)
     models = NamedModels(generator, evaluator, options)
     if models.named_evaluator is not None:
         model_folder(models.named_evaluator, "evaluator")
-    resolved = {"default_n": options.n, "default_stop": options.stop, "default_recalculate": options.recalculate}
-    settings = _with_local(settings.model_copy(update=resolved))
+    for model in filter(None, (generator, models.named_evaluator)):
+        download(model)
     settings = settings.model_copy(update={"port": _port(settings)})
     history = SolveHistory.open(settings.history) if settings.history.enabled else None
     app.serve(app.create_app(settings, models, preload=models.modules, history=history), settings)
-
-
-def _with_local(settings: ServeSettings) -> ServeSettings:
-    """If a model is `local`, download it, and give requests more time."""
-    if not any(map(is_local, [*members(settings.generator), *members(asked_model(settings.evaluator or ""))])):
-        return settings
-    from quorum.models.llama_engine import prepare
-
-    prepare()
-    return settings.model_copy(
-        update={} if "timeout_s" in settings.model_fields_set else {"timeout_s": LOCAL_TIMEOUT_S}
-    )
 
 
 def _port(settings: ServeSettings) -> int:

@@ -10,16 +10,14 @@ from typing import Any, cast
 
 from quorum.errors import InputError, explained_imports
 from quorum.loading import by_name as load
-from quorum.loading.calibration import load_calibrations
-from quorum.loading.solving import load_models, named_evaluator, resolved_options
+from quorum.loading.solving import LoadedModels, check_options, load_models, named_evaluator
 from quorum.models import Evaluator, Sampler
-from quorum.models.capabilities import for_request
+from quorum.models.base_evaluator import as_evaluator
 from quorum.models.remote.api_keys import with_own_keys
-from quorum.models.speed import DEFAULT_N, default_samples, few_samples_notes
-from quorum.reranking.options import make_selector
 from quorum.solving import solver
+from quorum.solving.defaults import summary
 from quorum.solving.events import Event, Solved
-from quorum.solving.options import SolverOptions, selector_options
+from quorum.solving.options import SolverOptions
 from quorum.solving.result import SolvedProblem as SolvedProblem
 from quorum.types import Problem
 
@@ -70,44 +68,50 @@ class Solver(SolverOptions):
     @property
     def is_hosted(self) -> bool:
         """Whether all models are on servers, which can work on several problems at a time."""
-        models = filter(load.is_model, (self.generator, self._evaluator))
-        return all(isinstance(model, str) and load.uses_http(model) for model in models)
+        evaluator = self.evaluator
+        if evaluator is None or isinstance(evaluator, str):
+            evaluator = named_evaluator(self.generator, evaluator, self.method)
+        if not isinstance(self.generator, str) or not load.uses_http(self.generator):
+            return False
+        if isinstance(evaluator, str):
+            return load.uses_http(evaluator) or load.is_reranker(evaluator)
+        return evaluator is None or not as_evaluator(evaluator).runs_model
 
     @property
     def notes(self) -> tuple[str, ...]:
         """What users should know about the models, such as that they are a demonstration. Loads the models."""
-        return self._loaded[-1].notes
-
-    @property
-    def _evaluator(self) -> str | Evaluator | None:
-        return named_evaluator(self.generator, self.evaluator, self.method)
+        return self._loaded[1].notes
 
     @cached_property
     @explained_imports()
-    def _loaded(self) -> tuple[Sampler, Evaluator | None, solver.ProblemSolverConfig]:
+    def _loaded(self) -> tuple[LoadedModels, solver.ProblemSolverConfig]:
         """The models, and how to solve."""
         names = cast(tuple[str | Sampler, str | Evaluator | None], with_own_keys(self.generator, self.evaluator))
-        options = resolved_options(*names, self)
-        models, calibrations = load_models(*names, options, command="solve"), load_calibrations(self._evaluator)
-        asked = models.generation
-        notes = (*filter(None, [asked.note]), *models.notes)
-        if options.n is None:
-            selector = make_selector(
-                selector_options(options, calibrations), models.evaluator, stop=solver.stop_rule(options)
-            )
-            affordable = default_samples(models.generator, prompt=asked.prompt, params=asked.params)
-            options = replace(options, n=selector.default_samples(affordable, usual=DEFAULT_N))
-            notes += few_samples_notes(affordable, "--n") if options.n == affordable else ()
+        check_options(*names, self)
+        models = load_models(*names, self, command="solve")
+        asked, defaults = models.generation, models.defaults
         how = solver.ProblemSolverConfig.of(
-            options, params=asked.params, prompt=asked.prompt, calibrations=calibrations, notes=notes
+            replace(self, n=defaults.n, stop=defaults.stop, recalculate=defaults.recalculate),
+            params=asked.params,
+            prompt=asked.prompt,
+            calibrations=models.calibrations,
+            notes=(*filter(None, [asked.note]), *models.notes),
         )
-        return models.generator, models.evaluator, how
+        return models, how
 
 
 def problem_solver(of: Solver) -> solver.ProblemSolver:
     """What solves one problem with a solver's models, and counts only that problem's tokens."""
-    generator, evaluator, options = of._loaded
-    return solver.ProblemSolver(generator, None if evaluator is None else for_request(evaluator), options=options)
+    models, options = of._loaded
+    evaluator = None if models.evaluator is None else models.evaluator.for_request()
+    return solver.ProblemSolver(models.generator, evaluator, options=options)
+
+
+def first_lines(of: Solver) -> list[str]:
+    """What is on, and what the user could turn on. Loads the models."""
+    models, _ = of._loaded
+    evaluator = None if models.evaluator is None else models.evaluator.name
+    return summary(models.defaults, of, generator=models.generator.name, evaluator=evaluator)
 
 
 def solve(

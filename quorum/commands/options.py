@@ -24,7 +24,7 @@ from quorum.samples.rows import SCORE_TRANSFORMS, STEP_SCORES
 from quorum.solving.options import OPTIONS, Risk, StrategyName
 
 if TYPE_CHECKING:
-    from quorum.models import Evaluator
+    from quorum.models.base_evaluator import BaseEvaluator
     from quorum.models.options import Precision
     from quorum.runs.batches import Backend, Chunk
 
@@ -303,7 +303,7 @@ def bulk_evaluator(
     device: str | None = None,
     precision: "Precision | None" = None,
     calibrated: bool = True,
-) -> "Evaluator":
+) -> "BaseEvaluator":
     """The evaluator that the options name. If there are workers, they load its model."""
     from quorum.loading.by_name import engine_name, is_model, load_evaluator
 

@@ -11,6 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from quorum.commands.help import reword
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read
 from quorum.commands.model_options import add_generator_argument, add_sampling_arguments
 from quorum.commands.options import (
@@ -30,7 +31,8 @@ from quorum.terminal import Progress, inert
 if TYPE_CHECKING:
     from quorum.generator.batch import SamplingPlan
     from quorum.generator.tally import SampleTally
-    from quorum.models import Completion, Sampler
+    from quorum.models import Completion
+    from quorum.models.base_sampler import BaseSampler
     from quorum.models.options import GeneratorOptions
     from quorum.problems import ProblemRow
     from quorum.reranking.stopping import VoteStop
@@ -49,6 +51,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_generator_argument(parser, required=True)
     add_limit_argument(parser)
     add_sampling_arguments(parser, n=64)
+    reword(parser, "--method", "independent samples; aggregate, in which each new solution reads several earlier ones; or refine, in which "
+    "the generator criticizes the best ones and rewrites them (default: independent)")
     parser.add_argument("--greedy", action="store_true", help="add one greedy sample per problem")
     parser.add_argument(
         "--examples",
@@ -81,20 +85,21 @@ def run(args: argparse.Namespace) -> int:
     from quorum.generator.sampling import sample_file
     from quorum.loading.by_name import check_option, model_digest
     from quorum.loading.generation import generation, generator_options
-    from quorum.loading.methods import check_method, default_critic
+    from quorum.loading.methods import check_method
     from quorum.problems import read_problems
     from quorum.problems.examples import examples_file
     from quorum.runs.batches import chunk_size
     from quorum.runs.resuming import COMMAND
     from quorum.runs.shards import record_command
+    from quorum.solving.defaults import default_critic
 
     check_option("--device", args.device, args.generator)
     check_method(args.method, args.rounds, run_code=args.run_code)
     method, num_rounds = find_method(args.method, args.rounds)
-    if method.tries_programs:
+    if method.first_stage is not None:
         raise InputError(
-            "the cascade chooses an answer, and keeps no fixed number of samples. Use `quorum solve --input FILE "
-            "--method cascade`, or sample programs with --solutions programs."
+            f"the {method.name} chooses an answer, and keeps no fixed number of samples. Use `quorum solve --input FILE "
+            f"--method {method.name}`, or sample programs with --solutions programs."
         )
     part = chunk(args)
     output = chunk_output(args.output, part)
@@ -151,7 +156,8 @@ def run(args: argparse.Namespace) -> int:
             on_batch=count if uses_workers(args) else None,
         )
     if tally is not None:
-        record_command(output, _command(args, options.model_copy(update=_engine_defaults(sampler, plan, tally))))
+        defaults = _engine_defaults(None if uses_workers(args) else sampler, plan, tally)
+        record_command(output, _command(args, options.model_copy(update=defaults)))
     print(inert(f"{output}: {_summary(tally, plan)}"), file=sys.stderr)
     if part is None:
         is_graded = any(problem.expected_answer is not None for problem in problems)
@@ -176,28 +182,27 @@ def _command(args: argparse.Namespace, options: "GeneratorOptions") -> dict[str,
     return {"generator": generator, "sampling": sampling, **{name: value for name, value in others.items() if value}}
 
 
-def _engine_defaults(sampler: "Sampler", plan: "SamplingPlan", tally: "SampleTally") -> dict[str, Any]:
-    """The options whose defaults depend on the kind of model, which a server shows only by its replies."""
+def _engine_defaults(sampler: "BaseSampler | None", plan: "SamplingPlan", tally: "SampleTally") -> dict[str, Any]:
+    """The options whose defaults depend on the kind of model, which a server shows only by its replies.
+
+    Args:
+        sampler: None if only the workers have loaded it.
+    """
     from quorum.models.prompts import DEFAULT_PROMPT
 
     defaults: dict[str, Any] = {}
     if tally.prompts == {DEFAULT_PROMPT.label(is_chat=True)}:
         defaults["prompt"] = "boxed"
-    if hasattr(sampler, "token_limit"):
+    if sampler is not None:
         with suppress(QuorumError):  # the samples are finished, and null means the same limit
-            defaults["max_tokens"] = sampler.token_limit(plan.params)
-    elif hasattr(sampler, "chat"):
-        reasons = getattr(sampler, "reasons", False)
-        defaults["max_tokens"] = plan.params.token_limit(is_chat=sampler.chat, reasons=reasons)
+            defaults["max_tokens"] = sampler.token_limit(plan.params, system=plan.prompt.system)
     return defaults
 
 
-def _shows_tokens(sampler: "Sampler", progress: Progress) -> bool:
+def _shows_tokens(sampler: "BaseSampler", progress: Progress) -> bool:
     """Count the tokens of an in-process model while it generates them. False for others, whose texts arrive whole."""
-    from quorum.embedded.model import Llama
-
-    model: Any = getattr(sampler, "model", None)
-    if isinstance(model, Llama) or not hasattr(model, "register_forward_pre_hook"):
+    model = sampler.torch_model
+    if model is None:
         return False
 
     def count(module: object, args: object, inputs: Mapping[str, Any]) -> None:
@@ -207,7 +212,7 @@ def _shows_tokens(sampler: "Sampler", progress: Progress) -> bool:
     return True
 
 
-def _sampler(args: argparse.Namespace) -> "Sampler":
+def _sampler(args: argparse.Namespace) -> "BaseSampler":
     from quorum.loading.by_name import engine_name, load_generator
 
     if not uses_workers(args):
@@ -218,7 +223,7 @@ def _sampler(args: argparse.Namespace) -> "Sampler":
     return WorkerGenerator(name, args.generator, args.device, args.precision, args.chat)
 
 
-def _with_python(sampler: "Sampler") -> "Sampler":
+def _with_python(sampler: "BaseSampler") -> "BaseSampler":
     from quorum.generator.methods.python import WithPython
 
     return WithPython(sampler)

@@ -106,12 +106,11 @@ def _score(
     from quorum.evaluator.scored_files import rows_in_chunk, score_file
     from quorum.loading.by_name import evaluator_notes, fits_twice
     from quorum.loading.calibration import load_calibrations
-    from quorum.models.capabilities import scores_alone
     from quorum.reranking.batch.confidences import RowScorer
     from quorum.reranking.options import cannot_score_alone
 
     evaluator = bulk_evaluator(args, device=args.device, precision=settings["precision"], calibrated=not args.raw)
-    if args.column != SCORE and not scores_alone(evaluator):
+    if args.column != SCORE and not evaluator.scores_alone:
         raise cannot_score_alone("--column", evaluator)
     scorer = RowScorer(evaluator, None if args.raw else load_calibrations(args.evaluator))
     progress = Progress(rows_in_chunk(evaluator, rows, part), "rows", doing="scoring", quiet=args.quiet)

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import asdict, replace
 from functools import partial
-from itertools import islice
+from itertools import chain, islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -139,16 +139,25 @@ def _settings(solver: "Solver", args: argparse.Namespace) -> dict[str, Any]:
     return settings
 
 
+def _introduce(solver: "Solver") -> None:
+    """Load the models, and say what is on."""
+    from quorum.api.solving import first_lines
+
+    for line in first_lines(solver):
+        print(inert(line), file=sys.stderr, flush=True)
+
+
 def _one(args: argparse.Namespace, solver: "Solver") -> Iterator[str]:
     """Solve the question. On a terminal, show the samples on standard error while they are written."""
     from quorum.solving.events import Solved
     from quorum.solving.live import LiveSamples
 
     question = sys.stdin.read() if args.question == "-" else args.question
+    if question.strip():
+        _introduce(solver)
     if not sys.stderr.isatty():
         *_, last = solver.events(question)
     else:
-        _ = solver.notes if question.strip() else None  # loads the models, which say for themselves what they do
         with LiveSamples(sys.stderr) as live:
             for last in solver.events(question, on_text=live.add_text):
                 live.add_event(last)
@@ -170,7 +179,12 @@ def _many(
     verdicts: list[bool | None] = []
     unscored: list[str] = []
     answer = partial(_answer, solver, as_json=args.json, shards=shards)
-    for row, found in _answers(islice(read_problems([args.input]), args.limit), answer, is_hosted=solver.is_hosted):
+    rows = islice(read_problems([args.input]), args.limit)
+    first = next(rows, None)  # a bad file is reported before the models load
+    if first is None:
+        raise InputError(f"{args.input}: there are no problems. Check the file name.")
+    _introduce(solver)
+    for row, found in _answers(chain([first], rows), answer, is_hosted=solver.is_hosted):
         if isinstance(found, QuorumError):
             if isinstance(found, Unavailable) and not verdicts:
                 raise found  # the engine has never answered, so its name is wrong rather than the problem
@@ -183,8 +197,6 @@ def _many(
             unscored.append(row.id)
         verdicts.append(None if row.expected_answer is None else bool(is_correct))
         yield line
-    if not verdicts and not failures:
-        raise InputError(f"{args.input}: there are no problems. Check the file name.")
     for note in solver.notes:
         print(inert(note), file=sys.stderr)
     num_graded = len(verdicts) - verdicts.count(None)

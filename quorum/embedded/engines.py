@@ -20,6 +20,8 @@ from quorum.embedded.familiar import LIMITS, PHRASES, Phrase, most_familiar, rea
 from quorum.embedded.model import END, Floats, Ints, Llama, Tokenizer
 from quorum.evaluator.calibration import calibration_of
 from quorum.evaluator.verdict import score_of
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.model_folder import read_card
 from quorum.models.prompts import LABELS, VerdictPrompt, shared_length, solution_prompt
 from quorum.models.protocols import Completion, Request, SamplingParams
@@ -46,7 +48,7 @@ class Wanted:
     seed: int
 
 
-class EmbeddedGenerator:
+class EmbeddedGenerator(BaseSampler):
     """Samples from an embedded generator."""
 
     name = NAME
@@ -171,11 +173,12 @@ class EmbeddedGenerator:
         )
 
 
-class EmbeddedGenerators:
+class EmbeddedGenerators(BaseSampler):
     """Gives each question to the generator that has learned the most similar ones."""
 
     name = NAME
     has_slots = True
+    own_evaluator = NAME
 
     def __init__(self, generators: Sequence[EmbeddedGenerator]) -> None:
         self._generators = generators
@@ -222,7 +225,7 @@ def draw(logits_RV: Floats, params: SamplingParams, rows_S: Ints, uniforms_S: ND
     return tokens_S
 
 
-class EmbeddedEvaluator:
+class EmbeddedEvaluator(BaseEvaluator):
     """Scores solutions by the probabilities of "correct" and "incorrect" after the verdict prompt.
 
     Args:
@@ -231,6 +234,7 @@ class EmbeddedEvaluator:
         calibrate: maps raw scores to probabilities; None keeps raw scores.
     """
 
+    num_tokens: int
     name = NAME
 
     def __init__(
@@ -292,7 +296,7 @@ class LikelihoodEvaluator(EmbeddedEvaluator):
         return scores
 
 
-class EmbeddedEvaluators:
+class EmbeddedEvaluators(BaseEvaluator):
     """Lets the evaluator score a solution that belongs to the generator of its problem.
 
     Args:

@@ -1,11 +1,12 @@
 """What is known about an evaluator before its model is loaded: its calibration, and how it can choose."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import cast
 
 from quorum.embedded.familiar import PHRASES, is_learned_story, read_phrases
 from quorum.loading.by_name import EMBEDDED, EMBEDDED_MODELS, is_model, load_evaluator, model_card
 from quorum.models import Evaluator
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.names import COMPARE
 from quorum.reranking.strategy_selector import Calibration
 
@@ -36,14 +37,17 @@ def _is_story(question: str) -> bool:
 
 
 @dataclass(frozen=True)
-class _Unloaded:
-    scores_alone: bool
+class _UnloadedEvaluator(BaseEvaluator):
+    name: str
+
+    @property
+    def scores_alone(self) -> bool:
+        return not self.name.startswith(COMPARE)
+
+    def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
+        raise NotImplementedError
 
 
-def before_loading(evaluator: str | Evaluator | None) -> Evaluator | None:
+def before_loading(name: str) -> BaseEvaluator:
     """Stands for an evaluator in `make_selector`, so that wrong options are refused before minutes of loading."""
-    if not isinstance(evaluator, str):
-        return evaluator
-    if not is_model(evaluator):
-        return load_evaluator(evaluator)
-    return cast(Evaluator, _Unloaded(scores_alone=not evaluator.startswith(COMPARE)))
+    return _UnloadedEvaluator(name) if is_model(name) else load_evaluator(name)

@@ -6,10 +6,8 @@ from typing import Any
 
 from quorum.errors import explained_imports
 from quorum.loading.by_name import EMBEDDED, asked_model, asks_generator, uses_http
-from quorum.loading.calibration import load_calibrations
 from quorum.loading.solving import load_models, named_evaluator
-from quorum.models import Evaluator, Sampler
-from quorum.models.capabilities import asked_sampler
+from quorum.models import Evaluator
 from quorum.server.worker import Models
 from quorum.solving.options import SolverOptions
 
@@ -24,8 +22,7 @@ class NamedModels:
 
     @property
     def named_evaluator(self) -> str | None:
-        named = named_evaluator(self.generator, self.evaluator, self.options.method)
-        return named if isinstance(named, str) else None
+        return named_evaluator(self.generator, self.evaluator, self.options.method)
 
     @explained_imports()
     def __call__(self) -> Models:
@@ -36,12 +33,13 @@ class NamedModels:
             params=loaded.generation.params,
             prompt=loaded.generation.prompt,
             evaluator=evaluator,
-            calibrations=load_calibrations(name),
+            calibrations=loaded.calibrations,
+            defaults=loaded.defaults,
             notices=loaded.notes,
-            shares_batches=not uses_http(self.generator),
+            shares_batches=not sampler.has_server,
             evaluator_uses_http=name is not None and uses_http(name),
-            before_sampling=_before_passes(sampler),
-            before_scoring=_before_passes(asked_sampler(evaluator) or evaluator),
+            before_sampling=_before_passes(sampler.torch_model),
+            before_scoring=None if evaluator is None else _before_passes(evaluator.torch_model),
         )
 
     @property
@@ -60,10 +58,8 @@ class NamedModels:
         return tuple(sorted(modules))
 
 
-def _before_passes(engine: Sampler | Evaluator | None) -> Callable[[Callable[[], None]], None] | None:
+def _before_passes(model: Any | None) -> Callable[[Callable[[], None]], None] | None:
     """Registers a function to call before each forward pass of an in-process model. It can end unneeded work."""
-    model: Any = getattr(engine, "model", None)
-    model = getattr(getattr(model, "reader", None), "model", model)  # an evaluator wraps its model in a reader
-    if not hasattr(model, "register_forward_pre_hook"):
+    if model is None:
         return None
     return lambda check: model.register_forward_pre_hook(lambda *_: check())

@@ -2,19 +2,18 @@
 
 import importlib.util
 import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from functools import cache, partial
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
 from quorum.errors import QuorumError
 from quorum.loading.by_name import EMBEDDED, asked_model, is_model, load_evaluator, load_generator, uses_http
-from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
-from quorum.models.capabilities import for_request
-from quorum.models.evaluator_wrapper import EvaluatorWrapper, Result
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.base_sampler import BaseSampler, SamplerWrapper
+from quorum.models.evaluator_wrapper import EvaluatorWrapper
 from quorum.models.names import COMPARE, NUM_VERDICTS, VERDICTS
 from quorum.models.options import Precision
-from quorum.models.remote.sample_tasks import Draw, DrawsInTasks
 from quorum.models.vllm_names import vllm_name
 from quorum.runs.gpus import visible_gpus
 from quorum.runs.pool import Pool
@@ -23,37 +22,30 @@ Engine = TypeVar("Engine")
 
 
 @dataclass(frozen=True, slots=True)
-class WorkerGenerator:
-    """A generator that each worker loads, and keeps.
+class WorkerGenerator(SamplerWrapper):
+    """A generator that each worker loads, and keeps. Only workers use the members that it passes on.
 
     Attributes:
         name: see `quorum.loading.by_name.engine_name`.
-        model, device, precision, chat: see `load_generator`.
+        model, device, precision, uses_chat: see `load_generator`.
         in_vllm: the model's name for vLLM, which is tried first; see `preferring_vllm`.
     """
 
-    name: str
+    name: str = field()  # no default; the base class has a property of this name
     model: str
     device: str | None
     precision: Precision | None
-    chat: bool | None
+    uses_chat: bool | None
     in_vllm: str | None = None
 
-    def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
-        return _generator(self).sample(requests, params)
-
     @property
-    def has_slots(self) -> bool:
-        return uses_http(self.model)
-
-    def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
-        """Only for a model on a server; see `DrawsInTasks`."""
-        return cast(DrawsInTasks, _generator(self)).draw(request, sample, params)
+    def inner(self) -> BaseSampler:
+        return _generator(self)
 
 
 @dataclass(frozen=True, slots=True)
 class WorkerEvaluator(EvaluatorWrapper):
-    """An evaluator that each worker loads, and keeps.
+    """An evaluator that each worker loads, and keeps. Only workers use the members that it passes on.
 
     Attributes:
         name, in_vllm: see `WorkerGenerator`.
@@ -72,12 +64,17 @@ class WorkerEvaluator(EvaluatorWrapper):
         """Unknown outside the workers."""
         return 0
 
-    def run(self, call: Callable[[Evaluator], Iterable[Result]]) -> Iterator[Result]:
-        return iter(call(_evaluator(self)))
+    @property
+    def note(self) -> None:
+        """Unknown outside the workers."""
+        return None
 
-    def for_request(self, sampler: Sampler | None = None) -> Evaluator:
-        """Loads the model, so only workers call it."""
-        return for_request(_evaluator(self), sampler)
+    @property
+    def inner(self) -> BaseEvaluator:
+        return _evaluator(self)
+
+    def for_request(self, sampler: BaseSampler | None = None) -> BaseEvaluator:
+        return self.inner.for_request(sampler)
 
     @property
     def num_checks(self) -> int:
@@ -111,13 +108,13 @@ def preferring_vllm(model: str, options: Mapping[str, Any] | bool | None) -> str
 
 
 @cache
-def _generator(asked: WorkerGenerator) -> Sampler:
-    load = partial(load_generator, device=asked.device, precision=asked.precision, chat=asked.chat)
+def _generator(asked: WorkerGenerator) -> BaseSampler:
+    load = partial(load_generator, device=asked.device, precision=asked.precision, chat=asked.uses_chat)
     return _first_that_loads(load, asked.in_vllm, asked.model)
 
 
 @cache
-def _evaluator(asked: WorkerEvaluator) -> Evaluator:
+def _evaluator(asked: WorkerEvaluator) -> BaseEvaluator:
     load = partial(load_evaluator, device=asked.device, precision=asked.precision, calibrated=asked.calibrated)
     return _first_that_loads(load, asked.in_vllm, asked.model)
 

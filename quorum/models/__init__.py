@@ -1,4 +1,4 @@
-"""Engines run language models. Start with `protocols.py`, which they all implement, and `prompts.py`.
+"""Engines run language models. Start with `protocols.py`, `base_sampler.py`, `base_evaluator.py` and `prompts.py`.
 
 The engines are `transformers_engine.py`, `openai_engine.py`, `llama_engine.py`, `vllm_engine.py` and `scripted.py`.
 Their machinery is in `pytorch/`, `remote/` and `llama_cpp/`.

@@ -1,20 +1,22 @@
 """What an evaluator can do. Every evaluator inherits `BaseEvaluator`, and overrides the members in which it differs.
 
-Callers read its properties directly, and get scores through `score_checks.py`. To add a member, declare it here and
+Callers read its properties directly, and get scores through `evaluator_calls.py`. To add a member, declare it here and
 forward it in `EvaluatorWrapper`. A test fails if a wrapper drops it.
 """
 
 import itertools
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, overload
 
 from quorum.models.base_sampler import BaseSampler
-from quorum.models.protocols import Critique
+from quorum.models.protocols import Critique, Evaluator
 from quorum.models.score_checks import checked_scores
 
 Scores = Iterator[tuple[int, list[float | None]]]  # each with the index of its problem, in any order
 Checks = Sequence[tuple[str, int]]  # each a solution with a number below `num_checks`
+# Taken over from a user's object. `score` is among them, so that errors can name the user's file and line.
+_OWN_METHODS = ("score", "score_problems", "check_problems", "critiques", "score_candidates", "selector")
 
 
 class BaseEvaluator(ABC):
@@ -58,6 +60,11 @@ class BaseEvaluator(ABC):
     def num_checks(self) -> int:
         """Of how many checks a score is the mean. With more than one, the evaluator has `check_problems`."""
         return 1
+
+    @property
+    def scores_steps(self) -> bool:
+        """Whether it is a process reward model, which combines the scores of a solution's steps."""
+        return False
 
     # How it runs.
 
@@ -115,3 +122,70 @@ class BaseEvaluator(ABC):
             num_tokens = (self.num_tokens - tokens_before) // len(indices)
             for index, score in zip(indices, scores, strict=True):
                 yield index, Critique(score, None, num_tokens)
+
+
+class _OwnEvaluator(BaseEvaluator):
+    """A user's object. Only a few optional members are read from it, since others might mean something else there."""
+
+    def __init__(self, own: Evaluator) -> None:
+        self._own = own
+        for name in _OWN_METHODS:
+            if hasattr(own, name):
+                setattr(self, name, getattr(own, name))
+
+    def __reduce__(self) -> tuple[type, tuple[Evaluator]]:
+        return type(self), (self._own,)
+
+    @property
+    def name(self) -> str:
+        return self._own.name
+
+    @property
+    def num_tokens(self) -> int:
+        return self._own.num_tokens
+
+    def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
+        return self._own.score(problem, solutions)
+
+    @property
+    def note(self) -> str | None:
+        return getattr(self._own, "note", None)
+
+    @property
+    def scores_alone(self) -> bool:
+        return bool(getattr(self._own, "scores_alone", True))
+
+    @property
+    def only_ranks(self) -> bool:
+        return bool(getattr(self._own, "only_ranks", False))
+
+    @property
+    def min_score(self) -> float:
+        return float(getattr(self._own, "min_score", 0.0))
+
+    @property
+    def num_checks(self) -> int:
+        return int(getattr(self._own, "num_checks", 1))
+
+    @property
+    def runs_model(self) -> bool:
+        return bool(getattr(self._own, "runs_model", True))
+
+    @property
+    def waits_for_samples(self) -> bool:
+        return bool(getattr(self._own, "waits_for_samples", False))
+
+    def for_request(self, sampler: BaseSampler | None = None) -> BaseEvaluator:
+        for_request = getattr(self._own, "for_request", None)
+        return self if for_request is None else _OwnEvaluator(for_request(sampler))
+
+
+@overload
+def as_evaluator(evaluator: Evaluator) -> BaseEvaluator: ...
+@overload
+def as_evaluator(evaluator: None) -> None: ...
+def as_evaluator(evaluator: Evaluator | None) -> BaseEvaluator | None:
+    """The evaluator with every member. One of Quorum's stays as it is, and a user's own object is adapted."""
+    if evaluator is None or isinstance(evaluator, BaseEvaluator):
+        return evaluator
+    return _OwnEvaluator(evaluator)

@@ -6,14 +6,14 @@ from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass, replace
 from queue import SimpleQueue
 
-from quorum.models.capabilities import is_up
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.names import AND
-from quorum.models.protocols import Completion, Request, Sampler, SamplingParams
-from quorum.models.remote.sample_tasks import Draw, DrawsInTasks, in_tasks
+from quorum.models.protocols import Completion, Request, SamplingParams
+from quorum.models.remote.sample_tasks import Draw, in_tasks
 
 
 @dataclass(frozen=True)
-class MixedSampler:
+class MixedSampler(BaseSampler):
     """Several generators that take turns: sample i of a problem comes from generator i modulo their number.
 
     Attributes:
@@ -21,7 +21,7 @@ class MixedSampler:
         run_together: sample from all at the same time, which suits models on servers. Otherwise one after the other.
     """
 
-    samplers: tuple[Sampler, ...]
+    samplers: tuple[BaseSampler, ...]
     run_together: bool
 
     @property
@@ -29,12 +29,51 @@ class MixedSampler:
         return AND.join(sampler.name for sampler in self.samplers)
 
     @property
+    def is_slow(self) -> bool:
+        return any(sampler.is_slow for sampler in self.samplers)
+
+    @property
+    def max_concurrent(self) -> int | None:
+        """The smallest, since the others wait for that generator's samples."""
+        limits = [sampler.max_concurrent for sampler in self.samplers]
+        return min((limit for limit in limits if limit is not None), default=None)
+
+    @property
+    def chat(self) -> bool:
+        return any(sampler.chat for sampler in self.samplers)
+
+    def does_reason(self, params: SamplingParams, *, system: str | None = None) -> bool:
+        return any(sampler.does_reason(params, system=system) for sampler in self.samplers)
+
+    def token_limit(self, params: SamplingParams, *, system: str | None = None) -> int | None:
+        """The largest."""
+        limits = [sampler.token_limit(params, system=system) for sampler in self.samplers]
+        known = [limit for limit in limits if limit is not None]
+        return max(known) if len(known) == len(limits) else None
+
+    @property
     def has_slots(self) -> bool:
-        return all(isinstance(sampler, DrawsInTasks) for sampler in self.samplers)
+        return self.draws_in_tasks
+
+    @property
+    def draws_in_tasks(self) -> bool:
+        return all(sampler.draws_in_tasks for sampler in self.samplers)
+
+    def keep_caches(self) -> None:
+        for sampler in self.samplers:
+            sampler.keep_caches()
+
+    @property
+    def has_server(self) -> bool:
+        return all(sampler.has_server for sampler in self.samplers)
+
+    @property
+    def calls_tools(self) -> bool:
+        return all(sampler.calls_tools for sampler in self.samplers)
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         """See `Sampler`. Each completion's `provenance` names its model."""
-        if self.has_slots:
+        if self.draws_in_tasks:
             yield from in_tasks(self, requests, params)
             return
         shares = [self._share(number, requests, params) for number in range(len(self.samplers))]
@@ -45,15 +84,13 @@ class MixedSampler:
                 yield from share
 
     def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
-        """See `DrawsInTasks`."""
         number = self._number(request.samples[sample] if request.samples else sample)
         sampler, places = self.samplers[number], self._places(number, request)
-        assert isinstance(sampler, DrawsInTasks)
         return _NamedDraw(sampler.draw(self._part(request, places), places.index(sample), params), sampler.name)
 
     def is_up(self) -> bool:
         """Whether any of the generators can be reached."""
-        return any(map(is_up, self.samplers))
+        return any(sampler.is_up() for sampler in self.samplers)
 
     def _places(self, number: int, request: Request) -> list[int]:
         """The indices of the seeds that one generator gets."""

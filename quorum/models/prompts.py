@@ -285,6 +285,12 @@ class PromptEncoder:
         self.chat = chat
         self.reasons = chat and opens_thinking(str(tokenizer.chat_template))
 
+    def does_reason(self, params: SamplingParams, *, system: str | None = None) -> bool:
+        """See `BaseSampler`. The options of a template, or a system message, can turn its reasoning off."""
+        if not self.reasons:
+            return False
+        return self.encode(replace(DEFAULT_PROMPT, system=system).request("What is 2 + 3?", []), params).reasons
+
     def encode(self, request: Request, params: SamplingParams) -> EncodedPrompt:
         """Encode a request in the form that the model reads.
 

@@ -1,8 +1,8 @@
 """What engines and evaluators implement, with the requests that they take and the completions that they give."""
 
-from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal, Protocol, runtime_checkable
+from typing import Any, Literal, Protocol
 
 from quorum.errors import InputError, QuorumError
 from quorum.models.slots import Slots
@@ -187,7 +187,7 @@ class Critique:
 
 
 class Sampler(Protocol):
-    """Samples completions."""
+    """Samples completions. This is all that a user's own generator needs; engines inherit `BaseSampler`."""
 
     @property
     def name(self) -> str:
@@ -210,22 +210,6 @@ class ErrorReply(QuorumError):
     def __init__(self, status: int, text: str, headers: Mapping[str, str] | None = None) -> None:
         super().__init__(f"the model server replied with status {status}.")
         self.status, self.text, self.headers = status, text, headers or {}
-
-
-@runtime_checkable
-class Forwarder(Protocol):
-    """Passes chat requests on to a model server."""
-
-    def forward(self, body: Mapping[str, Any], slots: Slots | None = None) -> Generator[dict[str, Any], None, None]:
-        """Send a body to `/chat/completions` once. Yield the reply, or with `stream`, each event as it arrives.
-
-        The request ends when `slots` is cancelled or the generator is closed.
-
-        Raises:
-            ErrorReply: the server answers with an error.
-            Unavailable: it does not answer, or its stream breaks off.
-        """
-        ...
 
 
 class LabelScorer(Protocol):
@@ -259,23 +243,8 @@ class ReplyScorer(Protocol):
         ...
 
 
-class CheckingEvaluator(Protocol):
-    """An evaluator whose score is the mean of several checks, which can be asked for one by one."""
-
-    num_checks: int
-
-    def check_problems(
-        self, problems: Sequence[tuple[str, Sequence[tuple[str, int]]]]
-    ) -> Iterator[tuple[int, list[float | None]]]:
-        """Make some checks, each a solution with a number below `num_checks`, for each of several problems.
-
-        Yields (index of the problem, a result in [0, 1] or None for each check), in any order.
-        """
-        ...
-
-
 class Evaluator(Protocol):
-    """Scores how likely solutions are to be correct. `quorum.models.capabilities` lists its optional members."""
+    """Scores how likely solutions are to be correct. This is all that a user's own needs; see `BaseEvaluator`."""
 
     @property
     def name(self) -> str: ...

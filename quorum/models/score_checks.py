@@ -1,4 +1,4 @@
-"""The check that the results of every evaluator pass. `capabilities.py` applies it to each kind of call."""
+"""The check that the results of every evaluator pass. `evaluator_calls.py` applies it to each kind of call."""
 
 import logging
 import math

@@ -5,6 +5,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from quorum.errors import InputError
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.protocols import Completion, FinishReason, Request, SamplingParams
 
 Script = Mapping[str, Sequence[str]] | Callable[[str, int], str]
@@ -12,7 +13,7 @@ Script = Mapping[str, Sequence[str]] | Callable[[str, int], str]
 _TOKEN = re.compile(r"\s*\S+(?:\s+\Z)?")
 
 
-class ScriptedEngine:
+class ScriptedEngine(BaseSampler):
     """Answers from a script. A token is a word with the space before it.
 
     Args:

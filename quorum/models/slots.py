@@ -92,8 +92,3 @@ class SampleQueue:
     def is_done(self) -> bool:
         """Whether no sample runs and none will start."""
         return not self.num_running and (self.is_cancelled or self._num_started == self._num_samples)
-
-
-def has_slots(sampler: object) -> bool:
-    """Whether a sampler honours `Request.slots`. Others draw every sample that they are asked for."""
-    return bool(getattr(sampler, "has_slots", False))

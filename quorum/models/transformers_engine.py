@@ -15,6 +15,7 @@ from typing import Any
 
 import torch
 
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.loading import LoadedModel, threads_for
 from quorum.models.prompts import EncodedPrompt, PromptEncoder, TokenIds, uses_chat
 from quorum.models.protocols import Completion, Request, SamplingParams
@@ -94,6 +95,7 @@ def _logprobs(
     return found
 
 
+MIN_SLOW_PARAMETERS = 100_000_000  # two cores take about a minute for 32 samples of such a model
 MAX_SAMPLES = 1024  # decoded at a time; more are not faster
 CPU_CACHE_BYTES = 2 * 2**30  # of keys and values
 GPU_CACHE_SHARE = 0.6  # of the free memory; attention copies one layer's keys and values for each head, and logits
@@ -105,7 +107,7 @@ KeptValues = dict[tuple[TokenIds, str], torch.Tensor]
 """What `mean_values` returns for recent solutions, by the tokens of the prompt and the solution's text."""
 
 
-class TransformersEngine:
+class TransformersEngine(BaseSampler):
     """Samples completions and scores labels.
 
     Args:
@@ -115,6 +117,8 @@ class TransformersEngine:
         cache_tokens: capacity of the key-value cache, in tokens; None fits it to the memory.
         max_samples: samples decoded at a time.
     """
+
+    batches_greedy = True
 
     def __init__(
         self,
@@ -130,7 +134,6 @@ class TransformersEngine:
         )
         self._forward = ForwardPass(loaded.model)
         self._num_layers = num_cached_layers(loaded.model)
-        self.has_slots = self._num_layers is not None  # `generate` returns only when a whole batch has ended
         self._cache_tokens = cache_tokens
         self._max_samples = max_samples
         self._max_context: int | None = getattr(loaded.model.config.get_text_config(), "max_position_embeddings", None)
@@ -169,13 +172,20 @@ class TransformersEngine:
         return self._encoder.chat
 
     @property
-    def is_on_cpu(self) -> bool:
-        return self._loaded.device.type == "cpu"
+    def torch_model(self) -> Any:
+        return self._loaded.model
 
     @property
-    def reasons(self) -> bool:
-        """Whether the model thinks before it answers."""
-        return self._encoder.reasons
+    def has_slots(self) -> bool:
+        return self._num_layers is not None  # `generate` returns only when a whole batch has ended
+
+    @property
+    def is_slow(self) -> bool:
+        """Judged by the model's size instead of a trial, so that a command gives the same answer on a busy machine."""
+        return self._loaded.device.type == "cpu" and self.model.num_parameters() >= MIN_SLOW_PARAMETERS
+
+    def does_reason(self, params: SamplingParams, *, system: str | None = None) -> bool:
+        return self._encoder.does_reason(params, system=system)
 
     @property
     def stop_tokens(self) -> frozenset[int]:

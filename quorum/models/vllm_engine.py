@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from quorum.errors import InputError, QuorumError, unknown
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import existing_folder, read_card
 from quorum.models.prompts import PromptEncoder, TokenIds, uses_chat
@@ -27,7 +28,7 @@ DEFAULTS = {"max_model_len": -1}  # the model's context, or as much of it as fit
 FIXED = {"load_format": "safetensors", "trust_remote_code": False}  # nothing in a model's folder runs
 
 
-class VllmEngine:
+class VllmEngine(BaseSampler):
     """Samples completions and scores labels.
 
     Args:
@@ -89,10 +90,8 @@ class VllmEngine:
         """Whether prompts go through the chat template."""
         return self._encoder.chat
 
-    @property
-    def reasons(self) -> bool:
-        """Whether the model thinks before it answers."""
-        return self._encoder.reasons
+    def does_reason(self, params: SamplingParams, *, system: str | None = None) -> bool:
+        return self._encoder.does_reason(params, system=system)
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         """Yield one completion per seed as they finish.

@@ -33,10 +33,12 @@ class Conversation:
     Attributes:
         messages: in OpenAI's format; a model server gets them instead of the prompt. Empty uses the prompt.
         wants_json: a reply that calls no tool votes only if it is JSON.
+        is_math: it is one math question that names no format. Other chats reach the model unchanged.
     """
 
     messages: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
     wants_json: bool = False
+    is_math: bool = False
 
 
 class ChatVote:

@@ -12,7 +12,7 @@ from pydantic import NonNegativeInt, PositiveInt
 
 from quorum.answers.policy import Policy
 from quorum.models.options import Precision
-from quorum.models.speed import DEFAULT_N
+from quorum.models.speed import DEFAULT_N, SLOW_N
 from quorum.reranking.options import SelectorOptions
 from quorum.reranking.scoring_rules import SCORING_RULES
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_STRATEGY, DEFAULT_TOP_N, VOTE
@@ -37,7 +37,7 @@ class SolverOptions:
     n: PositiveInt | None = option(
         None,
         "sampling",
-        f"samples per problem (default: {DEFAULT_N}, or fewer if the generator is slow on this machine)",
+        f"samples per problem (default: {DEFAULT_N}, or {SLOW_N} for a slow generator)",
     )
     seed: NonNegativeInt = option(0, "sampling", "random seed (default: 0)")
     device: str | None = option(None, "sampling", "cpu, cuda, cuda:1 or mps (default: a CUDA GPU if there is one)")
@@ -49,7 +49,7 @@ class SolverOptions:
     method: str | None = option(
         None,
         "methods",
-        "independent samples; cascade, which tries short programs first (not in `sample`); aggregate, in which each "
+        "independent samples; cascade, which tries short programs first; aggregate, in which each "
         "new solution reads several earlier ones; or refine, in which the best ones are rewritten with the "
         "evaluator's critiques (default: independent)",
         metavar="NAME",
@@ -87,7 +87,7 @@ class SolverOptions:
         None,
         "choosing",
         "correct slips in arithmetic, so that each sample votes with the answer that follows from its own steps "
-        "(default: only with --generator local)",
+        "(default: on for a slow generator)",
     )
     max_risk: Risk | None = option(
         None,
@@ -101,7 +101,7 @@ class SolverOptions:
         "choosing",
         "stop sampling early: race, once one answer leads, which cancels the running samples; lossless, once "
         "further samples cannot change the answer; anytime:0.05 or budget:0.05, once it is settled with an error of at "
-        "most 5%%; or none",
+        "most 5%%; or none (default: a race for a slow generator)",
         metavar="RULE",
     )
 

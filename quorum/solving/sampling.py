@@ -8,7 +8,8 @@ from typing import Any
 
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError
-from quorum.models import Completion, Request, Sampler, SamplingParams
+from quorum.models import Completion, Request, SamplingParams
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.caller import cancelled
 from quorum.models.slots import Slots
 from quorum.reranking.candidates import answer_labels
@@ -39,14 +40,14 @@ class Sampling:
         completions: those that count, failed ones included, by sample index.
         candidates: the same with their answers.
         cancelled: samples that were started and do not count, finished or not.
-        discarded: the programs that the cascade tried first. Their usage counts like that of cancelled samples.
+        discarded: the samples of a method's first stage. Their usage counts like that of cancelled samples.
         error: why the engine failed.
         stopped: why the stopping rule ended the sampling.
     """
 
     def __init__(
         self,
-        sampler: Sampler,
+        sampler: BaseSampler,
         request: Request,
         params: SamplingParams,
         read: Callable[[Completion], Candidate],
@@ -64,6 +65,23 @@ class Sampling:
     def all_at_once(self, samples: range) -> Iterator[Event]:
         for completion in self._draw(samples):
             yield self._keep(completion)
+
+    def until(self, samples: range, is_over: Callable[[], bool]) -> Iterator[Event]:
+        """Like `all_at_once`, but cancel the running samples once they cannot matter, if the engine can."""
+        if not self._sampler.has_slots:
+            yield from self.all_at_once(samples)
+            return
+        slots = Slots(len(samples))
+        try:
+            for completion in self._draw(samples, slots):
+                if slots.is_cancelled:
+                    self.cancelled.append(completion)
+                    continue
+                yield self._keep(completion)
+                if is_over():
+                    slots.cancel()
+        finally:
+            slots.cancel()
 
     def later_round(
         self, number: int, requests: Sequence[Request], parents: Sequence[tuple[int, ...]]

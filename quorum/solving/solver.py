@@ -1,7 +1,8 @@
 """Solve a problem: sample solutions, extract and cluster their answers, score them, and choose one.
 
-The result is the same as from `quorum sample`, `quorum score` and `quorum rerank`. The evaluator has less to do: it
-scores each distinct text once, and only in clusters that the strategy may choose from.
+The result is the same as from `quorum sample`, `quorum score` and `quorum rerank`, except that the models get the
+question's numbers in their own notation. The evaluator has less to do: it scores each distinct text once, and only in
+clusters that the strategy may choose from.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -13,21 +14,23 @@ from weakref import WeakSet
 
 from quorum.answers import Reading
 from quorum.answers.policy import Policy
+from quorum.arithmetic.notation import in_model_notation, notation_note
 from quorum.errors import InputError, QuorumError
 from quorum.generator.methods import find_method
+from quorum.generator.methods.method import FirstStage, Method
 from quorum.generator.methods.python import WithPython
 from quorum.generator.rounds import Rounds, readable
 from quorum.installation import REAL_MODEL_NOTE, local_model_command
 from quorum.models import Completion, Evaluator, Sampler, SamplingParams
-from quorum.models.capabilities import min_score, only_ranks, waits_for_samples
+from quorum.models.base_evaluator import as_evaluator
+from quorum.models.base_sampler import as_sampler
 from quorum.models.names import members
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
 from quorum.models.protocols import Critique
 from quorum.models.remote.notices import sample_notes
-from quorum.models.remote.sample_tasks import DrawsInTasks
-from quorum.models.slots import Slots, has_slots
+from quorum.models.slots import Slots
 from quorum.programs.solutions import read_solution, with_values
-from quorum.reranking.candidates import candidate_set, tie_order, without_guesses
+from quorum.reranking.candidates import CandidateSet, candidate_set, tie_order, without_guesses
 from quorum.reranking.choose import Choice, choose_answer
 from quorum.reranking.clusters import Order, largest_clusters
 from quorum.reranking.options import SelectorOptions, make_selector
@@ -36,9 +39,9 @@ from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.stopping.rules import LIVE_RULES, StopRule, parse_rule
 from quorum.reranking.strategies import VOTE
 from quorum.seeds import sample_seed
-from quorum.solving.cascade import BY_WORDS, ProgramStage
 from quorum.solving.conversation import ChatVote, Conversation
 from quorum.solving.events import Event, SamplesClustered, SampleScored, Solved
+from quorum.solving.first_stage import LAST_STAGE, StageRun
 from quorum.solving.notes import (
     NEVER_DECIDED,
     STOPPED_BY_VOTES,
@@ -100,6 +103,30 @@ def stop_rule(options: SolverOptions) -> StopRule | None:
     return None if options.stop in (None, NONE) else parse_rule(str(options.stop), among=LIVE_RULES)
 
 
+@dataclass
+class _Run:
+    """The state of one problem while it is solved.
+
+    Attributes:
+        problem: as the models get it.
+        readings: of the samples so far, by index.
+        vote: counts samples for the stopping rule, if there is one.
+        notes: those that do not depend on the samples.
+        generate_s: seconds spent sampling.
+    """
+
+    problem: Problem
+    order: Order
+    sampling: Sampling
+    scorer: CachedScorer
+    readings: dict[int, Reading]
+    chat_vote: ChatVote | None
+    vote: OnlineVote | None
+    notes: tuple[str, ...]
+    start_s: float
+    generate_s: float = 0.0
+
+
 class ProblemSolver:
     """Solves problems with a generator and, optionally, an evaluator.
 
@@ -117,16 +144,15 @@ class ProblemSolver:
 
     def __init__(self, sampler: Sampler, evaluator: Evaluator | None = None, *, options: ProblemSolverConfig) -> None:
         _check(options)
+        sampler, evaluator = as_sampler(sampler), as_evaluator(evaluator)
         method, num_rounds = find_method(options.method, options.rounds)
-        if num_rounds > 1:
-            check_rounds(options, options.stop)
-        # A chat expects a reply in words, and at temperature 0 two programs would always agree.
-        self._is_cascade = method.tries_programs and options.conversation is None and options.params.temperature > 0
-        if self._is_cascade:
-            check_cascade(options)
+        # A chat expects a reply in words, and at temperature 0 the samples of a first stage would always agree.
+        if options.conversation is not None or options.params.temperature == 0:
+            method = replace(method, first_stage=None)
+        check_method(method, num_rounds, options=options, stop=options.stop)
         if options.run_code:
             options = replace(options, prompt=options.prompt.for_python())
-        self._sampler, self._evaluator, self._options = sampler, evaluator, options
+        self._sampler, self._evaluator, self._options, self._method = sampler, evaluator, options, method
         self._writer = WithPython(sampler) if options.run_code else sampler
         self._rounds = Rounds(
             n=options.num_samples, method=method, num_rounds=num_rounds, seed=options.seed, policy=options.policy
@@ -135,8 +161,10 @@ class ProblemSolver:
         self.selector = make_selector(
             options, evaluator, stop=options.stop, num_samples=options.num_samples, models=members(self._writer.name)
         )
-        self._scores_last = self.selector.scores_last or only_ranks(evaluator)
-        if options.stop is not None and self.selector.needs.scores and only_ranks(evaluator):
+        only_ranks = evaluator is not None and evaluator.only_ranks
+        self._min_score = 0.0 if evaluator is None else evaluator.min_score
+        self._scores_last = self.selector.scores_last or only_ranks
+        if options.stop is not None and self.selector.needs.scores and only_ranks:
             stop, note = (None, NEVER_DECIDED) if options.stop.is_exact else (options.stop, STOPPED_BY_VOTES)
             self._options = replace(options, stop=stop, notes=(note, *options.notes))
 
@@ -161,7 +189,7 @@ class ProblemSolver:
 
         Yields a `SampleDrawn` for each sample in order of arrival, `SamplesClustered`, a `SampleScored` for each scored
         sample, and `Solved`. A stopping rule adds `SamplesStarted`, `RaceStanding` and `SampleCancelled`, and scores
-        samples as they arrive. Each later round begins with `RoundStarted`, and each stage of the cascade with
+        samples as they arrive. Each later round begins with `RoundStarted`, and each stage of a method with
         `StageStarted`. If the generator declines the problem, there is only `Solved`.
 
         Closing the iterator ends the sampling. The order of arrival changes the solution only in a race.
@@ -173,69 +201,75 @@ class ProblemSolver:
         Raises:
             QuorumError: every sample failed.
         """
-        options, start_s, scorer = self._options, perf_counter(), CachedScorer(self._evaluator, problem.text)
-        reason = why_declined(self._sampler, problem.text)
+        reason = self._sampler.declines(self.question_for_model(problem.text))
         if reason is not None:
             yield Solved(self._declined(problem.text, reason))
             return
-        order = tie_order(options.seed, problem.text, fallback=problem.id)
+        run = self._begin(problem, on_text, drawn_before)
+
+        # 1. A method may try a few cheap samples first, which answer if they are sure.
+        if self._method.first_stage is not None and not drawn_before:
+            stage = self._stage_run(self._method.first_stage, run.problem, on_text)
+            yield from stage.draw()
+            if stage.is_final:
+                yield from stage.answer(run.order, models=self._models, notes=run.notes)
+                return
+            yield from stage.hand_over(run.sampling)
+
+        # 2. Sample solutions, and read the answer of each.
+        yield from self._sample(run, can_cancel=self._can_cancel and not drawn_before)
+
+        # 3. Cluster equivalent answers.
+        samples = self._cluster(run)
+        yield SamplesClustered(tuple(largest_clusters(samples.clusters, order=run.order)))
+
+        # 4. Score the solutions that the strategy needs, and choose one.
+        choice = choose_answer(
+            self.selector,
+            samples,
+            scorer=run.scorer,
+            max_risk=self._options.max_risk,
+            needs_reply=run.chat_vote is not None,
+            needs_solution=self._rounds.num_rounds > 1,
+        )
+        for sample, score in choice.new_scores.items():
+            if run.vote is None or sample not in run.vote.scores:
+                yield SampleScored(sample, score)
+
+        yield self._solved(run, choice)
+
+    def question_for_model(self, question: str) -> str:
+        """The question with its numbers as models write them. A chat that is no math question stays as it is."""
+        chat = self._options.conversation
+        return in_model_notation(question) if chat is None or chat.is_math else question
+
+    def _begin(
+        self, asked: Problem, on_text: Callable[[int, str], None] | None, drawn_before: Sequence[Completion]
+    ) -> _Run:
+        options, start_s, chat = self._options, perf_counter(), self._options.conversation
+        problem = replace(asked, text=self.question_for_model(asked.text))
+        notes = options.notes
+        rewritten = None if problem.text == asked.text else notation_note(asked.text)
+        if rewritten is not None:
+            notes = (rewritten, *notes)
+
         seeds = tuple(sample_seed(options.seed, problem.id, i) for i in range(options.num_samples))
-        chat = options.conversation
         request = options.prompt.request(problem.text, seeds)
         request = replace(request, on_text=on_text, api_messages=chat.messages if chat else ())
         readings: dict[int, Reading] = {}
         chat_vote = None if chat is None else ChatVote(chat, readings, options.policy)
         read = partial(self._candidate, problem.text, readings, chat_vote)
         sampling = Sampling(self._writer, request, options.params, read, {c.sample: c for c in drawn_before})
-        if self._is_cascade and not drawn_before:
-            programs = self._program_stage(problem, on_text)
-            yield from programs.draw()
-            if programs.is_final:
-                yield from programs.answer(order, models=self._models, notes=options.notes)
-                return
-            yield from programs.hand_over(sampling)
+
+        order = tie_order(options.seed, problem.text, fallback=problem.id)
+        scorer = CachedScorer(self._evaluator, problem.text)
         vote = None if options.stop is None else self._online_vote(options.stop, problem.text, scorer, order)
-        if vote is None:
-            yield from sampling.all_at_once(range(options.num_samples))
-            yield from self._later_rounds(problem, sampling, scorer)
-        elif self._can_cancel and not drawn_before:
-            slots = Slots(vote.monitor.num_slots)
-            self._running.add(slots)
-            yield from sampling.in_slots(vote, slots)
-        else:
-            yield from sampling.in_batches(vote)
-        drawn = list(sampling.candidates.values())
-        drawn = drawn if chat_vote is None else chat_vote.settled(drawn)
-        if all(candidate.has_failed for candidate in drawn):
-            all_failed = f"{self._sampler.name}: all {options.num_samples} samples failed"
-            raise sampling.error or QuorumError(all_failed + first_error(sampling))
-        generate_s = perf_counter() - start_s - scorer.took_s
+        return _Run(problem, order, sampling, scorer, readings, chat_vote, vote, notes, start_s)
 
-        has_rounds = self._rounds.num_rounds > 1
-        samples = candidate_set(problem.text, drawn, readings=readings, order=order, policy=options.policy)
-        samples = without_guesses(samples) if has_rounds else samples
-        yield SamplesClustered(tuple(largest_clusters(samples.clusters, order=order)))
-        choice = choose_answer(
-            self.selector,
-            samples,
-            scorer=scorer,
-            max_risk=options.max_risk,
-            needs_reply=bool(chat),
-            needs_solution=has_rounds,
-        )
-        for sample, score in choice.new_scores.items():
-            if vote is None or sample not in vote.scores:
-                yield SampleScored(sample, score)
-        timings = Timings(generate_s, scorer.took_s, perf_counter() - start_s - generate_s - scorer.took_s)
-        shown = choice.given or choice.fallback
-        reply = None if shown is None else sampling.completions[shown.sample]
-        reply = replace(reply, text=shown.generation) if reply and shown and shown.corrections else reply
-        unscored = tuple(c for c in sampling.completions.values() if choice.failure and c.finish_reason != "error")
-        yield Solved(self._solution(choice, sampling, scorer, timings), reply, unscored)
-
-    def _program_stage(self, problem: Problem, on_text: Callable[[int, str], None] | None) -> ProgramStage:
+    def _stage_run(self, stage: FirstStage, problem: Problem, on_text: Callable[[int, str], None] | None) -> StageRun:
         options = self._options
-        return ProgramStage(
+        return StageRun(
+            stage,
             self._sampler,
             problem,
             prompt=options.prompt,
@@ -244,6 +278,43 @@ class ProblemSolver:
             first_sample=options.num_samples,
             on_text=on_text,
         )
+
+    def _sample(self, run: _Run, *, can_cancel: bool) -> Iterator[Event]:
+        """Draw all samples and any later rounds, or only as many as the stopping rule needs."""
+        if run.vote is None:
+            yield from run.sampling.all_at_once(range(self._options.num_samples))
+            yield from self._later_rounds(run.problem, run.sampling, run.scorer)
+        elif can_cancel:
+            slots = Slots(run.vote.monitor.num_slots)
+            self._running.add(slots)
+            yield from run.sampling.in_slots(run.vote, slots)
+        else:
+            yield from run.sampling.in_batches(run.vote)
+        run.generate_s = perf_counter() - run.start_s - run.scorer.took_s
+
+    def _cluster(self, run: _Run) -> CandidateSet:
+        """Raises QuorumError if every sample has failed."""
+        options = self._options
+        drawn = list(run.sampling.candidates.values())
+        if run.chat_vote is not None:
+            drawn = run.chat_vote.settled(drawn)
+        if all(candidate.has_failed for candidate in drawn):
+            all_failed = f"{self._sampler.name}: all {options.num_samples} samples failed"
+            raise run.sampling.error or QuorumError(all_failed + first_error(run.sampling))
+        samples = candidate_set(run.problem.text, drawn, readings=run.readings, order=run.order, policy=options.policy)
+        return without_guesses(samples) if self._rounds.num_rounds > 1 else samples
+
+    def _solved(self, run: _Run, choice: Choice) -> Solved:
+        completions = run.sampling.completions
+        shown, reply = choice.given or choice.fallback, None
+        if shown is not None:
+            reply = completions[shown.sample]
+            if shown.corrections:
+                reply = replace(reply, text=shown.generation)
+        unscored: tuple[Completion, ...] = ()
+        if choice.failure:
+            unscored = tuple(completion for completion in completions.values() if completion.finish_reason != "error")
+        return Solved(self._solution(run, choice), reply, unscored)
 
     def _later_rounds(self, problem: Problem, sampling: Sampling, scorer: CachedScorer) -> Iterator[Event]:
         rounds, options = self._rounds, self._options
@@ -273,17 +344,22 @@ class ProblemSolver:
             order=order,
             k=options.k,
             top_n=options.top_n,
-            min_score=0.0 if needed is None else min_score(self._evaluator),
+            min_score=0.0 if needed is None else self._min_score,
         )
         return OnlineVote(monitor, needed, question, options.policy, in_order=rule.counts_in_order)
 
     @property
     def _can_cancel(self) -> bool:
         """Whether samples can run in slots. An evaluator that shares their model may have to wait for them."""
-        must_wait = waits_for_samples(self._evaluator, self._sampler) and not self._scores_last
-        return has_slots(self._writer) and not must_wait
+        evaluator = self._evaluator
+        if evaluator is not None and not self._scores_last:
+            if evaluator.asked_sampler is self._sampler or evaluator.waits_for_samples:
+                return False
+        return self._writer.has_slots
 
-    def _solution(self, choice: Choice, sampling: Sampling, scorer: CachedScorer, timings: Timings) -> SolvedProblem:
+    def _solution(self, run: _Run, choice: Choice) -> SolvedProblem:
+        sampling, scorer, stage = run.sampling, run.scorer, self._method.first_stage
+        choose_s = perf_counter() - run.start_s - run.generate_s - scorer.took_s
         budget = self._options.num_samples
         num_asked = budget if sampling.stopped in (None, "budget") else len(sampling.completions)
         failures = failure_notes(sampling, num_asked, choice)
@@ -292,9 +368,9 @@ class ProblemSolver:
             solution=None if choice.given is None else with_values(choice.given.generation),
             degraded=bool(failures),
             notes=_distinct(
-                *([BY_WORDS] if self._is_cascade else []),
+                *([stage.handed_over_note] if stage else []),
                 *choice_notes(choice, has_evaluator=self._evaluator is not None),
-                *check_notes(choice, scorer.problem, min_score(self._evaluator), runs_code=self._options.run_code),
+                *check_notes(choice, scorer.problem, self._min_score, runs_code=self._options.run_code),
                 *limit_notes(choice, sampling),
                 *round_notes(self._rounds, choice, sampling),
                 *model_notes(choice.candidates),
@@ -303,18 +379,18 @@ class ProblemSolver:
                 *(stop.note(sampling.stopped, num_asked, budget) if (stop := self._options.stop) else ()),
                 *([scorer.note] if scorer.note else []),
                 *choice.notes,
-                *self._options.notes,
+                *run.notes,
             ),
             num_failed=num_asked - len(choice.candidates),
             usage=sampling.usage(scorer),
-            timings=timings,
+            timings=Timings(run.generate_s, scorer.took_s, choose_s),
             models=self._models,
             stopped=sampling.stopped,
-            stage="words" if self._is_cascade else None,
+            stage=LAST_STAGE if stage else None,
         )
 
     def _server_notes(self, sampling: Sampling) -> list[str]:
-        if not isinstance(self._sampler, DrawsInTasks):
+        if not self._sampler.draws_in_tasks:
             return []
         drawn, temperature = list(sampling.completions.values()), self._options.params.temperature
         is_refused = any("temperature" in completion.provenance for completion in drawn)
@@ -366,28 +442,20 @@ class ProblemSolver:
         return recalculated(candidate, question) if self._options.recalculate else candidate
 
 
-def why_declined(sampler: Sampler, question: str) -> str | None:
-    """Why a generator cannot solve a question, from those that know their limits; None if it may."""
-    declines = getattr(sampler, "declines", None)
-    reason: str | None = None if declines is None else declines(question)
-    return reason
-
-
 def _distinct(*notes: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys(notes))
 
 
-def check_rounds(options: SelectorOptions, stop: StopRule | None) -> None:
-    """Raise InputError for options that need independent samples."""
-    if stop is not None:
+def check_method(method: Method, num_rounds: int, *, options: SelectorOptions, stop: StopRule | None) -> None:
+    """Raise InputError for options that need independent samples, if the method draws others."""
+    if num_rounds > 1 and stop is not None:
         raise InputError("--stop needs independent samples. Rounds end by themselves once the answers agree.")
-    if options.max_risk is not None:
+    if num_rounds > 1 and options.max_risk is not None:
         raise InputError("--max-risk is calibrated for independent samples, which later rounds are not. Leave it out.")
-
-
-def check_cascade(options: SelectorOptions) -> None:
-    if options.max_risk is not None:
-        raise InputError("--max-risk is not calibrated for the programs of the cascade. Leave it out.")
+    if method.first_stage is not None and options.max_risk is not None:
+        raise InputError(
+            f"--max-risk is not calibrated for the {method.first_stage.name} of the {method.name}. Leave it out."
+        )
 
 
 def _check(options: ProblemSolverConfig) -> None:

@@ -14,7 +14,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
-from quorum.models.capabilities import score_solutions
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.evaluator_calls import score_solutions
 from quorum.models.model_folder import RERANKER
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.choose import Choice, choose_answer
@@ -29,7 +30,7 @@ from quorum.samples.rows import Row, as_candidate
 from quorum.types import Candidate
 
 if TYPE_CHECKING:
-    from quorum.models import Evaluator
+    pass
 
 JUDGED_PROBLEMS, JUDGED_SAMPLES = 200, 4
 STALE = (
@@ -47,7 +48,7 @@ class RowScorer:
         caveat: see `file_caveat`.
     """
 
-    evaluator: "Evaluator"
+    evaluator: BaseEvaluator
     calibrations: Mapping[str, Calibration] | None = None
     caveat: str | None = None
 
@@ -222,6 +223,11 @@ class _StoredSelector(Selector):
 
 
 @dataclass(frozen=True)
-class _Stored:
+class _Stored(BaseEvaluator):
+    """Stands for the evaluator whose results the rows have."""
+
     selector: Selector
-    scores_alone: bool
+    scores_alone: bool = True
+
+    def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
+        raise NotImplementedError

@@ -8,8 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from quorum.errors import QuorumError
-from quorum.models import Completion, Evaluator, Request, Sampler, SamplingParams
-from quorum.models.capabilities import asked_sampler, for_request, score_solutions
+from quorum.models import Completion, Request, SamplingParams
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.base_sampler import BaseSampler, SamplerWrapper
+from quorum.models.evaluator_calls import score_solutions
+from quorum.models.evaluator_wrapper import EvaluatorWrapper
 from quorum.models.score_checks import has_failed
 from quorum.runs.resuming import json_hash
 from quorum.samples.rank_scores import RankScore, stored_score
@@ -47,23 +50,21 @@ class PaidCalls:
         except OSError as error:  # it would pass for a failure of the evaluator
             raise QuorumError(f"{self._path}: {error.strerror}. Fix that, and run the same command again.") from error
 
-    def keeping(self, evaluator: Evaluator) -> Evaluator:
+    def keeping(self, evaluator: BaseEvaluator) -> BaseEvaluator:
         """The evaluator for one problem. A judge's replies are kept one by one, and another model's scores."""
         self._of_problem = []
-        evaluator = for_request(evaluator)
-        if (sampler := asked_sampler(evaluator)) is not None:
-            return for_request(evaluator, _KeptReplies(sampler, self))
+        evaluator = evaluator.for_request()
+        if evaluator.asked_sampler is not None:
+            return evaluator.for_request(_KeptReplies(evaluator.asked_sampler, self))
         return _KeptScores(evaluator, self)
 
 
 @dataclass(frozen=True)
-class _KeptReplies:
-    sampler: Sampler
+class _KeptReplies(SamplerWrapper):
+    inner: BaseSampler
     calls: PaidCalls
 
-    @property
-    def name(self) -> str:
-        return self.sampler.name
+    has_slots = draws_in_tasks = batches_greedy = False  # only `sample` keeps replies
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         missing: dict[int, list[int]] = {}
@@ -75,7 +76,7 @@ class _KeptReplies:
                     yield Completion(number, sample, **kept)
         places = list(missing.items())
         asked = [replace(requests[n], seeds=tuple(requests[n].seeds[i] for i in samples)) for n, samples in places]
-        for reply in self.sampler.sample(asked, params) if asked else ():
+        for reply in self.inner.sample(asked, params) if asked else ():
             request, (number, samples) = asked[reply.request], places[reply.request]
             if reply.finish_reason != "error":
                 self.calls.add(
@@ -84,17 +85,24 @@ class _KeptReplies:
             yield replace(reply, request=number, sample=samples[reply.sample])
 
 
-class _KeptScores:
-    def __init__(self, evaluator: Evaluator, calls: PaidCalls) -> None:
-        self._evaluator, self._calls = evaluator, calls
+class _KeptScores(EvaluatorWrapper):
+    inner: BaseEvaluator
 
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._evaluator, name)
+    def __init__(self, evaluator: BaseEvaluator, calls: PaidCalls) -> None:
+        self.inner, self._calls = evaluator, calls
+
+    @property
+    def name(self) -> str:
+        return self.inner.name
+
+    @property
+    def num_tokens(self) -> int:
+        return self.inner.num_tokens
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         kept = self._calls.get(problem, solutions)
         scores = None if kept is None else [stored_score(*one) if isinstance(one, list) else one for one in kept]
         if scores is None or any(map(has_failed, scores)):
-            scores = score_solutions(self._evaluator, problem, solutions)
+            scores = score_solutions(self.inner, problem, solutions)
             self._calls.add([[s, s.logit] if isinstance(s, RankScore) else s for s in scores], problem, solutions)
         return scores

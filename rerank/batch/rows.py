@@ -9,8 +9,7 @@ from typing import Any
 
 from quorum.answers.policy import Policy
 from quorum.errors import EvaluatorFailed, InputError
-from quorum.models import Evaluator
-from quorum.models.capabilities import for_request
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.programs.solutions import with_values
 from quorum.reranking.batch.confidences import STALE, StoredConfidences, file_caveat, has_confidence
 from quorum.reranking.batch.paid_calls import PaidCalls
@@ -52,11 +51,11 @@ class RerankOptions(SelectorOptions):
     reranker: Reranker | None = None
     uses_confidences: bool = True
     caveat: str | None = None
-    evaluator: Evaluator | None = None
+    evaluator: BaseEvaluator | None = None
     recalculate: bool = False
 
     @property
-    def scorer(self) -> Evaluator | None:
+    def scorer(self) -> BaseEvaluator | None:
         """What replaces the scores in the rows."""
         return self.reranker or self.evaluator
 
@@ -140,7 +139,9 @@ def select_answers(
         problems = [recalculated_problem(problem, options.policy) for problem in problems]
     choices, failures = list[Choice](), list[str]()
     for problem in problems:
-        evaluator = options.scorer and (for_request if paid is None else paid.keeping)(options.scorer)
+        evaluator = options.scorer
+        if evaluator is not None:
+            evaluator = evaluator.for_request() if paid is None else paid.keeping(evaluator)
         scorer = None if evaluator is None else CachedScorer(evaluator, problem.problem.text)
         choices.append(_choose(problem, stored[problem.problem.id], options, scorer))
         if scorer is not None and choices[-1].failure:

@@ -9,6 +9,7 @@ import numpy as np
 
 from quorum.answers import settle
 from quorum.errors import InputError
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.model_folder import RERANKER
 from quorum.programs.solutions import read_solution
 from quorum.reranking.candidates import CandidateSet, candidate_set
@@ -30,7 +31,7 @@ RETRAIN = "Train one on samples like these: quorum train reranker"
 
 
 @dataclass(frozen=True)
-class Reranker(StoredReranker):
+class Reranker(StoredReranker, BaseEvaluator):
     """Gives each answer to a problem the probability that it is right, and scores single solutions.
 
     Attributes:

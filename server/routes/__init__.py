@@ -94,7 +94,7 @@ Stop = Annotated[
     Field(
         description="Stop sampling early: `lossless` once further samples cannot change the answer; `anytime:0.05` "
         "or `budget:0.05` once they would change it with a probability of at most 5%; `race` once one answer "
-        "leads, without a guarantee; `none` draws all. Default: the server's, usually `none`."
+        "leads, without a guarantee; `none` draws all. Default: the server's, usually a race for a slow generator."
     ),
 ]
 Timeout = Annotated[float, Field(ge=0.1, le=MAX_TIMEOUT_S)]
@@ -117,7 +117,7 @@ class VoteOptions(Body):
     max_risk: MaxRisk | None = None
     scoring: Scoring | None = None
     recalculate: bool | None = Field(
-        None, description=f"{RECALCULATE} Default: the server's, usually only with `local`."
+        None, description=f"{RECALCULATE} Default: the server's, usually on for a slow generator."
     )
 
 

@@ -17,13 +17,13 @@ from quorum.generator.methods import MAX_ROUNDS
 from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES
 from quorum.server.clients.request_context import context_of
+from quorum.server.defaults import default_stop
 from quorum.server.errors import retry_later
 from quorum.server.history.store import CURSOR, PageCursor, SolveHistory
 from quorum.server.middleware.body import JsonRoute
 from quorum.server.routes import MAX_N, MAX_QUESTION, Answer, Body, K, Score, Seed, TopN
 from quorum.server.routes.openapi import BODY_ERRORS, responses
 from quorum.server.service import json_response, service_of
-from quorum.solving.options import NONE
 
 MAX_TEXTS = 64
 MAX_EXPLAINED = 32_000  # characters; the page shows longer solutions without formulas
@@ -65,7 +65,7 @@ async def index(request: Request) -> Response:
     text = text.replace("{default_n}", str(service.default_n))
     for name in ("default_k", "default_top_n", "default_seed"):
         text = text.replace(f"{{{name}}}", str(getattr(service.settings, name)))
-    text = text.replace("{default_stop}", service.settings.default_stop or NONE)
+    text = text.replace("{default_stop}", default_stop(service.settings, service.worker.sampling))
     return HTMLResponse(text, headers={"content-security-policy": _POLICY, "cache-control": "no-cache"})
 
 

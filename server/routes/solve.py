@@ -19,7 +19,7 @@ from quorum.reranking.stopping.race import DEFAULT_SLOTS
 from quorum.reranking.stopping.rules import parse_rule, settling_strategies
 from quorum.server.clients.connection import KEEP_ALIVE, EventStream, event_bytes, unless_disconnected
 from quorum.server.clients.request_context import RequestContext, context_of
-from quorum.server.defaults import Size, request_defaults, sample_size, solve_timeout_s
+from quorum.server.defaults import Size, default_stop, request_defaults, sample_size, solve_timeout_s
 from quorum.server.errors import INTERNAL_ERROR, problem
 from quorum.server.history.store import SolveRecord
 from quorum.server.middleware.body import JsonRoute
@@ -88,10 +88,10 @@ class SolveRequest(VoteOptions):
             server, model: the defaults; see `sample_size`.
         """
         size = sample_size(server, model, n=self.n, max_tokens=self.max_tokens)
-        stop = self.stop or self._default_stop(server)
+        stop = self.stop or self._default_stop(default_stop(server, model))
         settings = {
             **{name: value for name, value in DEFAULTS.items() if name in SolveRequest.model_fields},
-            **{name: model[name] for name in ("temperature", "top_p")},
+            **{name: model[name] for name in ("temperature", "top_p", "recalculate")},
             **request_defaults(server),
             **given_options(self),
             "n": size.n,
@@ -100,12 +100,12 @@ class SolveRequest(VoteOptions):
         }
         return settings, size
 
-    def _default_stop(self, server: ServeSettings) -> str | None:
+    def _default_stop(self, stop: str) -> str | None:
         """The server's stopping rule, unless the request asks for something that needs all samples."""
-        if server.default_stop is None or server.default_stop == NONE or self.max_risk is not None:
+        if stop == NONE or self.max_risk is not None:
             return None
-        needs_all = self.strategy not in (None, *settling_strategies()) and parse_rule(server.default_stop).needs_vote
-        return None if needs_all else server.default_stop
+        needs_all = self.strategy not in (None, *settling_strategies()) and parse_rule(stop).needs_vote
+        return None if needs_all else stop
 
 
 class QuestionRun:

@@ -9,8 +9,8 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from quorum.models import Completion, Request, Sampler, SamplingParams
-from quorum.models.slots import has_slots
+from quorum.models import Completion, Request, SamplingParams
+from quorum.models.base_sampler import BaseSampler, SamplerWrapper
 from quorum.server.worker.jobs import Job, JobStopped
 
 MAX_SAMPLES = 1024  # per shared batch; a larger request gets its own batch
@@ -38,7 +38,7 @@ class Batcher:
         on_batch: called with the number of requests and samples of each batch.
     """
 
-    def __init__(self, sampler: Sampler, *, on_batch: Callable[[int, int], None]) -> None:
+    def __init__(self, sampler: BaseSampler, *, on_batch: Callable[[int, int], None]) -> None:
         self.sampler = sampler
         self._on_batch = on_batch
         self._waiting: deque[Entry] = deque()
@@ -108,28 +108,17 @@ class Batcher:
 
 
 @dataclass(frozen=True)
-class JobSampler:
+class JobSampler(SamplerWrapper):
     """The shared generator as one job's sampler."""
 
     batcher: Batcher
     job: Job
 
-    @property
-    def name(self) -> str:
-        return self.batcher.sampler.name
+    draws_in_tasks = batches_greedy = calls_tools = forwards = False  # everything goes through the batches
 
     @property
-    def has_slots(self) -> bool:
-        return has_slots(self.batcher.sampler)
-
-    @property
-    def reasons(self) -> bool:
-        return bool(getattr(self.batcher.sampler, "reasons", False))
-
-    def declines(self, question: str) -> str | None:
-        """See `quorum.solving.solver.why_declined`."""
-        declines = getattr(self.batcher.sampler, "declines", None)
-        return None if declines is None else declines(question)
+    def inner(self) -> BaseSampler:
+        return self.batcher.sampler
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         self.batcher.put(Entry(self.job, tuple(requests), params))

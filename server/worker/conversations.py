@@ -9,7 +9,8 @@ from collections.abc import Mapping
 from dataclasses import asdict, replace
 from typing import Any
 
-from quorum.models import Completion, Sampler, SamplingParams
+from quorum.models import Completion, SamplingParams
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.prompts import TEMPLATE_OPTIONS
 from quorum.models.replies import provider_fields
 from quorum.problems.templates import PLACEHOLDER, PROMPTS, PYTHON_HINT
@@ -37,7 +38,7 @@ _EMBEDDED_IGNORES = "The embedded generator ignores `stop`, `min_p` and `presenc
 
 
 def with_chat(
-    options: ProblemSolverConfig, chat: Mapping[str, Any], *, question: str, generator: Sampler
+    options: ProblemSolverConfig, chat: Mapping[str, Any], *, question: str, generator: BaseSampler
 ) -> ProblemSolverConfig:
     """The options for a question in a conversation.
 
@@ -67,6 +68,7 @@ def with_chat(
     conversation = Conversation(
         messages=_with_system(messages, prompt.system),
         wants_json=asked.get("response_format", {}).get("type") in _JSON_FORMATS,
+        is_math=not (messages or chat["is_direct"]) and is_bare_math(question, prompt.earlier),
     )
     return replace(options, prompt=prompt, params=_with_options(options.params, asked), conversation=conversation)
 

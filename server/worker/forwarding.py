@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import closing, suppress
 from typing import Any
 
-from quorum.models.protocols import ErrorReply, Forwarder
+from quorum.models.protocols import ErrorReply
 from quorum.models.slots import Slots
 from quorum.server.worker.jobs import Event, JobModels
 
@@ -15,7 +15,7 @@ RETRY_AFTER_S = 2  # if the model server does not say
 
 def forward(body: dict[str, Any], models: JobModels) -> Iterator[Event]:
     """Yield a `part` for the reply or for each of its chunks, or `rejected` for an error status; then `done`."""
-    assert isinstance(models.sampler, Forwarder)
+    assert models.sampler is not None
     slots = Slots(1)
     models.job.on_stop = slots.cancel
     models.job.check()

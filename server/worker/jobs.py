@@ -11,10 +11,13 @@ from queue import SimpleQueue
 from typing import Any
 
 from quorum.errors import InputError
-from quorum.models import Completion, Evaluator, Sampler, SamplingParams
+from quorum.models import Completion, SamplingParams
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.caller import Caller
 from quorum.models.prompts import DEFAULT_PROMPT, SolutionPrompt
 from quorum.reranking.strategy_selector import Calibration
+from quorum.solving.defaults import Defaults
 from quorum.solving.options import OPTIONS
 
 Check = Callable[[], None]
@@ -32,6 +35,7 @@ class Models:
         prompt: the generator's prompt.
         evaluator: None to choose answers by majority vote.
         calibrations: of the evaluator, if it has some.
+        defaults: for requests that do not say.
         notices: notes about the models, added to every answer.
         shares_batches: sample for several requests in one call. False for a remote engine, which batches by itself.
         evaluator_uses_http: several requests can be scored at the same time.
@@ -39,11 +43,12 @@ class Models:
         before_scoring: the same for the evaluator.
     """
 
-    sampler: Sampler | None = None
+    sampler: BaseSampler | None = None
     params: SamplingParams = DEFAULT_PARAMS
     prompt: SolutionPrompt = DEFAULT_PROMPT
-    evaluator: Evaluator | None = None
+    evaluator: BaseEvaluator | None = None
     calibrations: Mapping[str, Calibration] | None = None
+    defaults: Defaults = Defaults()
     notices: tuple[str, ...] = ()
     shares_batches: bool = True
     evaluator_uses_http: bool = False
@@ -112,10 +117,10 @@ class JobModels:
 
     job: Job
     send: Callable[[str, dict[str, Any]], None] = lambda event, fields: None
-    sampler: Sampler | None = None
+    sampler: BaseSampler | None = None
     params: SamplingParams = DEFAULT_PARAMS
     prompt: SolutionPrompt = DEFAULT_PROMPT
-    evaluator: Evaluator | None = None
+    evaluator: BaseEvaluator | None = None
     calibrations: Mapping[str, Calibration] | None = None
     notices: tuple[str, ...] = ()
 

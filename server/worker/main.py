@@ -22,12 +22,12 @@ from typing import Any
 from pydantic_core import from_json
 
 from quorum.errors import EvaluatorFailed, InputError, QuorumError, Unavailable
-from quorum.models import Completion, Evaluator, Sampler
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.caller import as_caller
-from quorum.models.capabilities import asked_sampler, for_request, runs_model, score_solutions
-from quorum.models.protocols import Forwarder
+from quorum.models.evaluator_calls import score_solutions
 from quorum.models.score_checks import LOG
-from quorum.models.speed import DEFAULT_N, default_samples
+from quorum.models.speed import keeps_waiting
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.selector import HasSelector
 from quorum.server.worker import candidates, forwarding, rescue, tasks
@@ -46,7 +46,7 @@ TASKS = {
     "health": tasks.health,
 }
 MAX_THREADS = 1024  # the largest number of requests that the settings allow at once; a thread starts when needed
-TRIAL_TOKENS = 512  # a remote model that needs more for the question below reasons
+_WARM_UP_TOKENS = 4
 _WARM_UP_QUESTION = "Tom has 2 apples and buys 3 more. How many apples does he have?"
 
 
@@ -59,6 +59,7 @@ def main(connection: socket.socket, load: Callable[[], Models]) -> None:
     try:
         worker = Worker(load(), send)
         worker.warm_up()
+        description = worker.description  # may ask a model server
     except Exception as error:  # from any of the libraries that load models
         is_explained = isinstance(error, QuorumError | ImportError)
         text = str(error) if is_explained else repr(error)
@@ -67,7 +68,7 @@ def main(connection: socket.socket, load: Callable[[], Models]) -> None:
             sys.exit(1)
         raise  # prints the traceback
     gc.freeze()  # models and modules stay, so the collector need not visit them
-    send(None, "ready", worker.description)
+    send(None, "ready", description)
     with suppress(OSError):
         for line in connection.makefile("rb"):
             worker.handle(from_json(line))
@@ -110,8 +111,6 @@ class Worker:
         self._send = send
         self._jobs: dict[int, Job] = {}
         self._threads = ThreadPoolExecutor(MAX_THREADS, thread_name_prefix="job")
-        self._default_n = DEFAULT_N
-        self._reasons: bool = getattr(models.sampler, "reasons", False)
         self._batcher: Batcher | None = None
         if models.sampler is not None and models.shares_batches:
             self._batcher = Batcher(models.sampler, on_batch=self._report_batch)
@@ -129,54 +128,47 @@ class Worker:
         selector = make_selector(SelectorOptions(calibrations=self._models.calibrations), evaluator)
         return {
             "pid": os.getpid(),
-            "has_model_server": hasattr(generator, "is_up"),
+            "has_model_server": generator is not None and generator.has_server,
             "generator": None if generator is None else generator.name,
             "evaluator": None if evaluator is None else evaluator.name,
             "notices": list(self._models.notices),
             "selector": {"name": selector.name, "is_own": isinstance(evaluator, HasSelector), **asdict(selector.needs)},
-            "sampling": {
-                "temperature": self._models.params.temperature,
-                "top_p": self._models.params.top_p,
-                "max_tokens": self._max_tokens,
-                "n": selector.default_samples(self._default_n, usual=DEFAULT_N),
-                "reasons": self._reasons,
-                "forwards": isinstance(generator, Forwarder),
-                "calls_tools": not self._models.shares_batches and getattr(generator, "calls_tools", True),
-            },
+            "sampling": None if generator is None else self._sampling(generator),
         }
 
-    @property
-    def _max_tokens(self) -> int | None:
-        """The default length limit of a solution; None if only the context limits it."""
-        sampler = self._models.sampler
-        reasons = self._reasons or not self._models.shares_batches  # a remote model may, without showing it
-        return self._models.params.token_limit(is_chat=getattr(sampler, "chat", False), reasons=reasons)
+    def _sampling(self, generator: BaseSampler) -> dict[str, Any]:
+        params, system = self._models.params, self._models.prompt.system
+        max_tokens = generator.token_limit(params, system=system)
+        if generator.has_server and not keeps_waiting(generator):
+            max_tokens = params.max_tokens  # a fast server's samples share the limit of their request
+        return {
+            **asdict(self._models.defaults),
+            "temperature": params.temperature,
+            "top_p": params.top_p,
+            "max_tokens": max_tokens,
+            "reasons": generator.does_reason(params, system=system),
+            "forwards": generator.forwards,
+            "calls_tools": generator.calls_tools,
+        }
 
     def warm_up(self) -> None:
         """Run each model once, because the first inference is slow."""
-        evaluator = self._models.evaluator
-        asked = asked_sampler(evaluator)
-        if self._models.sampler is not None:
-            may_reason = not self._models.shares_batches and not hasattr(self._models.sampler, "reasons")
-            drawn = self._try("generator", self._models.sampler, max_tokens=TRIAL_TOKENS if may_reason else 4)
-            self._reasons |= may_reason and any(map(_shows_reasoning, drawn))
-        if asked is not None:
-            self._try("evaluator", asked, max_tokens=4)
-        if evaluator is not None and asked is None:
+        generator, evaluator = self._models.sampler, self._models.evaluator
+        if generator is not None:
+            self._try("generator", generator)
+        if evaluator is None:
+            return
+        if evaluator.asked_sampler is not None:
+            self._try("evaluator", evaluator.asked_sampler)
+        else:
             with suppress(EvaluatorFailed):  # it is logged, and the evaluator may know only certain questions
                 score_solutions(evaluator, _WARM_UP_QUESTION, ["2 + 3 = 5\n#### 5"])
-        if self._models.sampler is not None:
-            self._default_n = default_samples(
-                self._models.sampler, prompt=self._models.prompt, params=self._models.params
-            )
 
-    def _try(self, role: str, sampler: Sampler, *, max_tokens: int) -> list[Completion]:
+    def _try(self, role: str, sampler: BaseSampler) -> None:
         request = self._models.prompt.request(_WARM_UP_QUESTION, [0])
-        drawn = list(sampler.sample([request], replace(self._models.params, max_tokens=max_tokens)))
-        for completion in drawn:
+        for completion in sampler.sample([request], replace(self._models.params, max_tokens=_WARM_UP_TOKENS)):
             if completion.finish_reason == "error":
                 raise QuorumError(f"the {role} failed on its first sample: {completion.error}")
-        return drawn
 
     def handle(self, message: dict[str, Any]) -> None:
         """Start a job, or cancel one."""
@@ -219,22 +211,16 @@ class Worker:
             job.stop()  # a job that failed needs no more samples either
             self._jobs.pop(number, None)
 
-    def _job_evaluator(self, job: Job, sampler: Sampler | None) -> Evaluator | None:
+    def _job_evaluator(self, job: Job, sampler: BaseSampler | None) -> BaseEvaluator | None:
         """The evaluator as one job sees it. If it asks the generator, its requests join the generator's batches."""
         evaluator = self._models.evaluator
-        if evaluator is None or not runs_model(evaluator):
+        if evaluator is None or not evaluator.runs_model:
             return evaluator
-        if sampler is not None and asked_sampler(evaluator) is self._models.sampler:
-            return for_request(evaluator, sampler)
-        if self._models.evaluator_uses_http and hasattr(evaluator, "for_request"):  # a server batches by itself
-            return for_request(evaluator)
+        if sampler is not None and evaluator.asked_sampler is self._models.sampler:
+            return evaluator.for_request(sampler)
+        if self._models.evaluator_uses_http:  # a server batches by itself
+            return evaluator.for_request()
         return None if self._evaluator is None else JobEvaluator(self._evaluator, job)
 
     def _report_batch(self, num_requests: int, num_samples: int) -> None:
         self._send(None, "batch", {"num_requests": num_requests, "num_samples": num_samples})
-
-
-def _shows_reasoning(completion: Completion) -> bool:
-    """Some servers hide the reasoning, and some templates open it, so that a text that is cut off has no tag."""
-    is_long = completion.is_chat and completion.finish_reason == "length"
-    return completion.reasoning is not None or bool(completion.num_reasoning_tokens) or is_long

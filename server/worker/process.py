@@ -10,8 +10,10 @@ import socket
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import asdict
 from multiprocessing.context import ForkServerContext
 from multiprocessing.process import BaseProcess
+from operator import itemgetter
 from typing import Any
 
 from pydantic_core import to_json
@@ -19,20 +21,20 @@ from starlette.exceptions import HTTPException
 
 from quorum.errors import InputError, QuorumError
 from quorum.models.protocols import MAX_TOKENS
-from quorum.models.speed import DEFAULT_N
 from quorum.server.errors import retry_later
 from quorum.server.metrics import ServerMetrics
 from quorum.server.worker import Event, Models
 from quorum.server.worker.main import main
+from quorum.solving.defaults import Defaults
 
 FIRST_PAUSE_S = 0.05  # before a dead process is replaced; doubles until one becomes ready
 LONGEST_PAUSE_S = 10.0
 MAX_MESSAGE = 2**30  # bytes; a solve of 256 long samples takes a few million
 DEFAULT_SAMPLING: dict[str, Any] = {
+    **asdict(Defaults()),
     "temperature": 0.6,
     "top_p": 0.95,
     "max_tokens": MAX_TOKENS,
-    "n": DEFAULT_N,
     "reasons": False,
 }
 LAST_EVENTS = ("done", "refused", "unavailable", "unscored", "failed")
@@ -50,10 +52,18 @@ class WorkerProcess:
         load: loads the models in the new process; pickled by name.
         preload: modules to import once, so that a replacement starts quickly.
         metrics: counts batches and crashes.
+        fit_samples: from the generator's `sampling`, the number of samples that the server's limits allow; for the log.
     """
 
-    def __init__(self, load: Callable[[], Models], *, preload: Sequence[str], metrics: ServerMetrics) -> None:
-        self._load = load
+    def __init__(
+        self,
+        load: Callable[[], Models],
+        *,
+        preload: Sequence[str],
+        metrics: ServerMetrics,
+        fit_samples: Callable[[dict[str, Any]], int] = itemgetter("n"),
+    ) -> None:
+        self._load, self._fit_samples = load, fit_samples
         self._context = _forkserver(preload)
         self._metrics = metrics
         self._jobs: dict[int, Events] = {}
@@ -152,9 +162,10 @@ class WorkerProcess:
                     del self._jobs[number]
         elif event == "ready":
             self.models = {name: fields[name] for name in ("generator", "evaluator", "notices")}
-            self.sampling, self.selector = fields["sampling"], fields["selector"]
+            self.sampling, self.selector = fields["sampling"] or DEFAULT_SAMPLING, fields["selector"]
             self.has_model_server = fields["has_model_server"]
             self.is_ready, self._pause_s = True, FIRST_PAUSE_S
+            fields["sampling"] = {**self.sampling, "n": self._fit_samples(self.sampling)}
             _LOG.info("text process started" if self._load is Models else "engine ready", extra={"fields": fields})
         elif event == "evaluator failed":
             _LOG.error(event, extra={"fields": fields})

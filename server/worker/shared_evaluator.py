@@ -10,8 +10,7 @@ from functools import partial
 from queue import SimpleQueue
 from typing import Any
 
-from quorum.models import Evaluator
-from quorum.models.capabilities import ATTRIBUTES, for_request
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.evaluator_wrapper import EvaluatorWrapper, Result
 from quorum.models.score_checks import LOG
 from quorum.server.worker.jobs import Job
@@ -30,7 +29,7 @@ class SharedEvaluator:
     running. If a call hangs, a new thread takes over the waiting jobs. Python cannot end the old one.
     """
 
-    def __init__(self, evaluator: Evaluator) -> None:
+    def __init__(self, evaluator: BaseEvaluator) -> None:
         self.evaluator = evaluator
         self._waiting: SimpleQueue[tuple[Job, Callable[[], Any], Future[Any]]] = SimpleQueue()
         self._running: dict[threading.Thread, Job] = {}
@@ -91,20 +90,19 @@ class SharedEvaluator:
 class JobEvaluator(EvaluatorWrapper):
     """The shared evaluator as one job's evaluator, which counts only that job's tokens."""
 
+    inner: BaseEvaluator
+    name: str
+    num_tokens: int
+
     def __init__(self, shared: SharedEvaluator, job: Job) -> None:
-        self._shared, self._job, self._evaluator = shared, job, for_request(shared.evaluator)
+        self._shared, self._job, self.inner = shared, job, shared.evaluator.for_request()
         self.name, self.num_tokens = shared.evaluator.name, 0
 
-    def __getattr__(self, name: str) -> Any:
-        if name not in ATTRIBUTES:
-            raise AttributeError(name)
-        return getattr(self._evaluator, name)
-
-    def run(self, call: Callable[[Evaluator], Iterable[Result]]) -> Iterator[Result]:
+    def run(self, call: Callable[[BaseEvaluator], Iterable[Result]]) -> Iterator[Result]:
         def counted() -> list[Result]:
-            before = self._evaluator.num_tokens
-            results = list(call(self._evaluator))
-            self.num_tokens += int(self._evaluator.num_tokens - before)
+            before = self.inner.num_tokens
+            results = list(call(self.inner))
+            self.num_tokens += int(self.inner.num_tokens - before)
             return results
 
         return iter(self._shared.run(self._job, counted))

@@ -10,7 +10,6 @@ from quorum.answers.comparing.keys import canonical
 from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.models import SamplingParams
-from quorum.models.capabilities import is_up
 from quorum.models.remote.errors import SERVER_FAILED
 from quorum.reranking.recalculation import correction_fields
 from quorum.server.worker.conversations import reply_fields, with_chat
@@ -51,6 +50,7 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     models.job.on_stop = solver.cancel  # ends samples on a server, for which this thread waits
     models.job.check()
     problem = Problem(id=fields["question"], text=fields["question"])
+    question = solver.question_for_model(problem.text)
     failures: list[str | None] = []
     numbers: dict[str, int] = {}
     live = LiveText(models.send)
@@ -65,7 +65,7 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
                 elif isinstance(event, StageStarted):
                     failures.clear()
                     numbers.clear()
-                name, shown = _as_json(event, problem.text, numbers, options.policy)
+                name, shown = _as_json(event, question, numbers, options.policy)
                 if chat and isinstance(event, Solved):
                     shown["reply"] = reply_fields(event.reply)
                 yield name, shown
@@ -128,4 +128,4 @@ def _candidate(candidate: Candidate) -> dict[str, Any]:
 
 def health(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     """Whether the generator's server can be reached."""
-    yield "done", {"is_up": is_up(models.sampler)}
+    yield "done", {"is_up": models.sampler is None or models.sampler.is_up()}

@@ -15,11 +15,11 @@ from quorum.generator.batch import SamplingPlan
 from quorum.generator.methods import METHODS
 from quorum.generator.methods.method import Method, Task
 from quorum.generator.sampling import sample_file
-from quorum.loading.methods import default_critic
 from quorum.models import SamplingParams
 from quorum.models.scripted import ScriptedEngine
 from quorum.problems import ProblemRow
 from quorum.samples import read_rows
+from quorum.solving.defaults import default_critic
 from quorum.solving.events import RoundStarted, SampleDrawn
 from tests.chat_server import ChatServer, serving
 from tests.unit.generator.methods.test_python import post
