@@ -16,7 +16,6 @@ from quorum.models.base_sampler import BaseSampler
 from quorum.models.names import ASKING
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS, VerdictPrompt
 from quorum.models.protocols import (
-    BaseSampler,
     Completion,
     Evaluator,
     LabelScorer,

@@ -98,8 +98,8 @@ def run(args: argparse.Namespace) -> int:
     method, num_rounds = find_method(args.method, args.rounds)
     if method.first_stage is not None:
         raise InputError(
-            f"the {method.name} chooses an answer, and keeps no fixed number of samples. Use `quorum solve --input FILE "
-            f"--method {method.name}`, or sample programs with --solutions programs."
+            f"the {method.name} chooses an answer, and keeps no fixed number of samples. Use `quorum solve --input "
+            f"FILE --method {method.name}`, or sample programs with --solutions programs."
         )
     part = chunk(args)
     output = chunk_output(args.output, part)

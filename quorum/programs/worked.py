@@ -25,6 +25,7 @@ MAX_DECIMALS = 10  # a longer decimal is rounded
 MIN_DECIMALS = 4  # that a rounded number keeps, however large it is
 MAX_FRACTION = 15  # characters
 MAX_PLAIN_FRACTION = 5  # the same among decimals, where 1/3 reads well and a price of 8450/63 does not
+FLOAT_ERROR = 1e-11  # the share by which a float may be off after a few steps
 PHRASE, SUM, PRODUCT, POWER, ATOM = range(5)  # how tightly an expression binds
 
 
@@ -57,6 +58,12 @@ def _power(base: Number, exponent: Number) -> Number:
     return math.pow(base, exponent)
 
 
+def _check_not_nearly_whole(value: Number) -> None:
+    """Before rounding. A float such as log(125) / log(5) may lie on either side of the whole number that it means."""
+    if isinstance(value, float) and abs(value - round(value)) <= FLOAT_ERROR * max(1.0, abs(value)):
+        raise Stopped("a float is too close to where rounding jumps")
+
+
 def _round(value: Number, decimals: Number = Fraction(0)) -> Fraction:
     """Halves go away from zero, as in a shop. Python rounds them to the even digit."""
     if abs(int(decimals)) > MAX_DECIMALS:
@@ -64,6 +71,7 @@ def _round(value: Number, decimals: Number = Fraction(0)) -> Fraction:
     unit = Fraction(10) ** -int(decimals)
     if isinstance(value, float) and 1000 * math.ulp(value) > unit:
         raise Stopped("a float does not have that many digits")
+    _check_not_nearly_whole(value / unit + Fraction(1, 2))
     return (-1 if value < 0 else 1) * math.floor(abs(Fraction(value)) / unit + Fraction(1, 2)) * unit
 
 
@@ -93,6 +101,7 @@ _PHRASES = {  # by function and number of arguments; others are shown as in log(
     ("comb", 2): "the ways to choose {1} of {0}",
 }
 _EXTREMES = {"min": "smallest", "max": "largest"}
+_TO_WHOLE = ("ceil", "floor", "int", "trunc")
 _ROUNDINGS = ("round", "ceil", "floor", "int", "float")
 # The interpreter reads only ASCII, and a model may name its steps in the language of the question.
 _OTHER_LETTER, _ESCAPED = re.compile(r"[^\W\d\x00-\x7f]"), re.compile(r"U[0-9a-f]{6}")
@@ -196,6 +205,8 @@ class _Worksheet:
 
     def _operation(self, op: ast.operator, left: _Term, right: _Term) -> _Term:
         apply, template, precedence = _OPERATORS[type(op)]
+        if isinstance(op, ast.FloorDiv | ast.Mod):
+            _check_not_nearly_whole(left.value / right.value)
         value, needed = _bounded(apply(left.value, right.value)), precedence or PRODUCT
         text = template.format(_within(left, needed + (needed == POWER)), _within(right, needed + 1))
         is_stated = value in (left.value, right.value) or str(value) == f"{left.text}/{right.text}"
@@ -204,6 +215,8 @@ class _Worksheet:
 
     def _call(self, name: str, arguments: Sequence[_Term]) -> _Term:
         values = [argument.value for argument in arguments]
+        if name in _TO_WHOLE:
+            _check_not_nearly_whole(values[0])
         if name in _EXACT_FUNCTIONS:
             value = _bounded(_EXACT_FUNCTIONS[name](*values))
         else:

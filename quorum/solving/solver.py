@@ -352,10 +352,10 @@ class ProblemSolver:
     def _can_cancel(self) -> bool:
         """Whether samples can run in slots. An evaluator that shares their model may have to wait for them."""
         evaluator = self._evaluator
-        if evaluator is not None and not self._scores_last:
-            if evaluator.asked_sampler is self._sampler or evaluator.waits_for_samples:
-                return False
-        return self._writer.has_slots
+        if evaluator is None or self._scores_last:
+            return self._writer.has_slots
+        must_wait = evaluator.asked_sampler is self._sampler or evaluator.waits_for_samples
+        return self._writer.has_slots and not must_wait
 
     def _solution(self, run: _Run, choice: Choice) -> SolvedProblem:
         sampling, scorer, stage = run.sampling, run.scorer, self._method.first_stage

@@ -65,7 +65,10 @@ async def index(request: Request) -> Response:
     text = text.replace("{default_n}", str(service.default_n))
     for name in ("default_k", "default_top_n", "default_seed"):
         text = text.replace(f"{{{name}}}", str(getattr(service.settings, name)))
-    text = text.replace("{default_stop}", default_stop(service.settings, service.worker.sampling))
+    if service.worker.models or service.settings.default_stop is not None:
+        text = text.replace("{default_stop}", default_stop(service.settings, service.worker.sampling))
+    else:  # the models decide it, and are still loading
+        text = text.replace(" ({default_stop})", "")
     return HTMLResponse(text, headers={"content-security-policy": _POLICY, "cache-control": "no-cache"})
 
 

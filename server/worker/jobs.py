@@ -48,7 +48,7 @@ class Models:
     prompt: SolutionPrompt = DEFAULT_PROMPT
     evaluator: BaseEvaluator | None = None
     calibrations: Mapping[str, Calibration] | None = None
-    defaults: Defaults = Defaults()
+    defaults: Defaults = field(default_factory=Defaults)
     notices: tuple[str, ...] = ()
     shares_batches: bool = True
     evaluator_uses_http: bool = False

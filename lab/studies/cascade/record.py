@@ -2,8 +2,8 @@
 
     python -m lab.studies.cascade.record prompt everyday-validation
 
-`prompt` records all four programs of the untrained model, so that any gate can be replayed, and `ssft` those of the
-package's adapter. `words` records the answer of `--method independent`.
+`prompt` records all four programs of each question, so that any gate can be replayed. `words` records the answer of
+`--method independent`.
 """
 
 import argparse
@@ -15,13 +15,13 @@ import quorum
 from lab.studies.cascade.problems import DATA, TEST_SETS, VALIDATION_SETS, problems
 from quorum.generator.methods import cascade
 from quorum.loading.generation import generation
-from quorum.loading.local import LOCAL, LOCAL_N
+from quorum.loading.local import LOCAL
 from quorum.models.options import GeneratorOptions
+from quorum.models.speed import SLOW_N
 from quorum.seeds import sample_seed
 from quorum.types import Problem
 
 Record = dict[str, Any]
-WAYS = ("prompt", "terse", "ssft")  # to write programs; of `terse`, an adapter that lost, only the records are kept
 KEPT = ("text", "finish_reason", "num_tokens", "mean_token_prob")
 
 
@@ -30,19 +30,17 @@ def recorded(way: str, name: str) -> dict[str, Record]:
     return {one["id"]: one for one in map(json.loads, path.read_bytes().splitlines())} if path.exists() else {}
 
 
-def _programs(*, is_trained: bool) -> Callable[[Problem], Record]:
+def _programs() -> Callable[[Problem], Record]:
     from quorum.models.llama_engine import LlamaEngine
 
     engine, asked = LlamaEngine(), generation(LOCAL, GeneratorOptions())
-    engine.keeps_cache = True
-    if is_trained and engine.program_writer is None:
-        raise SystemExit("There is no adapter. Copy data/ssft/programs.gguf into quorum/models/llama_cpp/.")
-    writer, prompt = cascade.program_source(engine, asked.prompt if is_trained else cascade.FEW_SHOT_PROMPT)
+    engine.keep_caches()
+    prompt = cascade.program_prompt(asked.prompt)
     params = cascade.program_params(asked.params, reasons=False)
 
     def record(problem: Problem) -> Record:
-        seeds = [sample_seed(0, problem.id, LOCAL_N + number) for number in range(cascade.MAX_PROGRAMS)]
-        drawn = sorted(writer.sample([prompt.request(problem.text, seeds)], params), key=lambda one: one.sample)
+        seeds = [sample_seed(0, problem.id, SLOW_N + number) for number in range(cascade.MAX_PROGRAMS)]
+        drawn = sorted(engine.sample([prompt.request(problem.text, seeds)], params), key=lambda one: one.sample)
         assert not any(one.error for one in drawn), drawn
         return {"programs": [{name: getattr(one, name) for name in KEPT} for one in drawn]}
 
@@ -62,11 +60,7 @@ def _in_words() -> Callable[[Problem], Record]:
 
 
 def main() -> None:
-    ways: dict[str, Callable[[], Callable[[Problem], Record]]] = {
-        "prompt": lambda: _programs(is_trained=False),
-        "ssft": lambda: _programs(is_trained=True),
-        "words": _in_words,
-    }
+    ways = {"prompt": _programs, "words": _in_words}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("way", choices=ways)
     parser.add_argument("sets", nargs="+", choices=(*VALIDATION_SETS, *TEST_SETS))

@@ -7,14 +7,13 @@ from statistics import fmean, mode
 import numpy as np
 
 from lab.studies.cascade.problems import VALIDATION_SETS, problems
-from lab.studies.cascade.record import WAYS, Record, recorded
+from lab.studies.cascade.record import Record, recorded
 from quorum.answers import is_correct
 from quorum.arithmetic.numerals import given_values
 from quorum.generator.methods import cascade
 from quorum.metrics import auroc_of
 from quorum.problems import ProblemRow
 from quorum.reranking.display.tables import Table
-from quorum.reranking.report.gains import gain
 from quorum.types import Candidate
 
 CONSTANTS = {0, 1, 2, 7, 12, 24, 60, 100, 1000}  # that a program may use although the question does not state them
@@ -63,17 +62,11 @@ def share_right(row: ProblemRow, record: Record) -> float:
     return fmean(is_right(row, program.answer) for program in candidates(row, record))
 
 
-def one_program(records: Recorded, with_prompt: dict[str, Record]) -> dict[str, str]:
-    """How often it hands over or is right, and its gain over the prompt if that is recorded for the same questions."""
-    right_P = np.array([share_right(row, record) for row, record in records])
-    is_paired = all(row.id in with_prompt for row, _ in records)
-    others_P = np.array([share_right(row, with_prompt[row.id]) for row, _ in records if is_paired])
+def one_program(records: Recorded) -> dict[str, str]:
+    """How often it hands over, and how often it is right."""
     hands_over = (cascade.HAND_OVER in one["text"] for _, record in records for one in record["programs"])
-    return {
-        "hands over": f"{fmean(hands_over):.0%}",
-        "one program is right": f"{right_P.mean():.0%}",
-        "over the prompt": gain(right_P, others_P) if is_paired else "",
-    }
+    right = (share_right(row, record) for row, record in records)
+    return {"hands over": f"{fmean(hands_over):.0%}", "one program is right": f"{fmean(right):.0%}"}
 
 
 def decisions(records: Recorded) -> dict[str, str]:
@@ -105,19 +98,16 @@ def simple_gates(records: Recorded) -> dict[str, str]:
     return {name: "" if auroc is None else f"{auroc:.2f}" for name, auroc in zip(names, aurocs, strict=True)}
 
 
-def tables() -> tuple[Table, Table, Table]:
-    """Single programs, gates, and the signals that an evaluator must beat, on fully recorded validation sets."""
-    single, gates, signals = [], [], []
+def tables() -> tuple[Table, Table]:
+    """Gates, and the signals that an evaluator must beat, on fully recorded validation sets."""
+    gates, signals = [], []
     for name in VALIDATION_SETS:
-        rows = problems(name)
-        for way in WAYS:
-            if len(found := recorded(way, name)) == len(rows):
-                records = [(row, found[row.id]) for row in rows]
-                head = {"set": name.removesuffix("-validation"), "programs": way}
-                has_numbers = not name.startswith("other")
-                with_prompt = recorded("prompt", name) if has_numbers and way != "prompt" else {}
-                single.append(head | one_program(records, with_prompt))
-                gates.append(head | decisions(records))
-                if has_numbers:
-                    signals.append(head | simple_gates(records))
-    return Table.of(single), Table.of(gates), Table.of(signals)
+        rows, found = problems(name), recorded("prompt", name)
+        if len(found) < len(rows):
+            continue
+        records = [(row, found[row.id]) for row in rows]
+        head = {"set": name.removesuffix("-validation")}
+        gates.append(head | decisions(records))
+        if not name.startswith("other"):
+            signals.append(head | simple_gates(records))
+    return Table.of(gates), Table.of(signals)

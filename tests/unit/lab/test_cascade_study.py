@@ -1,17 +1,10 @@
 """The study of the cascade, by its recorded samples."""
 
-import hashlib
-
 from lab.studies.cascade import record, served
 from lab.studies.cascade.problems import DATA
 from lab.studies.cascade.replay import tables
-from lab.studies.cascade.served import comparison, program_lines
+from lab.studies.cascade.served import comparison, program_line
 from quorum.problems import ProblemRow
-
-
-def test_the_adapter_is_the_one_whose_programs_are_recorded():
-    digest = hashlib.sha256((DATA / "ssft" / "programs.gguf").read_bytes()).hexdigest()
-    assert digest == "33ad73b4db3c1acc7ead60f0bc30bd207db3b8095fe825016344bcc61a0064bf"
 
 
 def programs(*texts):
@@ -28,7 +21,7 @@ def test_the_cascade_pays_for_words_only_where_programs_do_not_decide():
         "wrong": programs(wrong, wrong, right, right),
         "unsure": programs(right, wrong, right, wrong),
     }
-    alone, cascade = comparison(rows, words, {"prompt": written})
+    alone, cascade = comparison(rows, words, written)
     assert (alone["right, %"], alone["time"]) == ("100.0", "1.72")
     assert (cascade["right, %"], cascade["programs decide"], cascade["of them wrongly"]) == ("66.7", "2", "1")
     assert cascade["gain"].startswith("-33.3")
@@ -38,7 +31,7 @@ def test_the_cascade_pays_for_words_only_where_programs_do_not_decide():
 def test_a_program_that_replaces_a_broken_one_does_not_count_as_a_single_program():
     rows = [ProblemRow(id="one", problem="Add 2, 3", expected_answer="5")]
     written = {"one": programs("answer = 2 + 3", "answer =", "answer = 3 + 2")}
-    (line,) = program_lines(rows, {"one": {"answer": "6"}}, {"prompt": written})
+    line = program_line(rows, {"one": {"answer": "6"}}, written)
     assert (line["one program is right"], line["words wrong where programs decide"]) == ("50%", "1 of 1")
 
 
@@ -54,6 +47,4 @@ def test_a_set_that_is_still_being_recorded_is_left_out(tmp_path, monkeypatch):
 
 def test_the_study_shows_the_recorded_figures():
     page = (DATA.parent / "README.md").read_text(encoding="utf-8")
-    whole, single = served.tables()
-    assert [table for table in map(str, (*tables(), single)) if table not in page] == []
-    assert str(whole) in (DATA.parents[3] / "docs" / "results.md").read_text(encoding="utf-8")
+    assert [table for table in map(str, (*tables(), *served.tables())) if table not in page] == []

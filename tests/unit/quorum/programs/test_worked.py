@@ -130,3 +130,25 @@ def test_no_expression_raises(expression):
 def test_steps_keep_names_in_other_languages(name, shown):
     assert worked_solution(f"{name} = 4 + 8\nanswer = {name} * 2").text == f"{shown}: 4 + 8 = 12\nAnswer: 12 × 2 = 24"
     assert worked_solution(f"{name} = 4 + 8\nanswer = {name}² * 2") is None
+
+
+@pytest.mark.parametrize(
+    ("expression", "answer"),
+    [
+        ("math.ceil(math.log(125) / math.log(5))", None),  # floats give 4
+        ("int(math.log(1000, 10))", None),
+        ("math.trunc(math.log(243, 3))", None),
+        ("math.floor(math.sqrt(3) ** 2)", None),
+        ("round(math.log(1000, 10) // 1)", None),
+        ("round(math.log(1000, 10) % 1)", None),
+        ("round(math.log(1000, 100))", None),  # exactly 1.5
+        ("math.ceil(math.log(126) / math.log(5))", "4"),
+        ("math.ceil(math.log(2) / math.log(1.05))", "15"),
+        ("round(math.log(125) / math.log(5))", "3"),
+        ("math.floor(math.sqrt(144) / 4)", "3"),
+        ("round(1_000_000 * 1.05 ** 2.5, 2)", "1129726.32"),
+    ],
+)
+def test_a_float_is_rounded_only_where_its_error_cannot_matter(expression, answer):
+    solution = worked_solution(f"import math\nanswer = {expression}")
+    assert (solution and solution.answer) == answer
