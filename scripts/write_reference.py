@@ -23,7 +23,7 @@ from pydantic.fields import FieldInfo
 import quorum
 from quorum.api.sample_data import SampleOptions
 from quorum.cli import COMMANDS
-from quorum.loading.solving import resolved_options
+from quorum.loading.solving import check_options
 from quorum.server.app import create_app
 from quorum.server.routes.chat.request import ChatRequest
 from quorum.server.routes.solve import SolveRequest
@@ -184,7 +184,7 @@ def combinations() -> Iterator[str]:
 
 def is_accepted(values: dict[str, Any]) -> bool:
     try:
-        resolved_options("embedded", None, SolverOptions(**values))
+        check_options("embedded", None, SolverOptions(**values))
     except quorum.InputError:
         return False
     return True

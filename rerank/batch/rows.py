@@ -15,6 +15,7 @@ from quorum.reranking.batch.confidences import STALE, StoredConfidences, file_ca
 from quorum.reranking.batch.paid_calls import PaidCalls
 from quorum.reranking.candidates import without_guesses
 from quorum.reranking.choose import Choice, choose_answer
+from quorum.reranking.clusters import check_score_kinds
 from quorum.reranking.display.names import chosen_by
 from quorum.reranking.graded import cluster_fields, graded_set, recalculated_problem, winner_fields
 from quorum.reranking.grading.grade import Graded, GradedProblem, grade_rows
@@ -247,6 +248,7 @@ def _choose(
     samples = without_guesses(samples) if has_rounds else samples
     if options.evaluator is not None:
         samples = samples.with_scores(dict.fromkeys(candidate.sample for candidate in samples.candidates))
+    check_score_kinds(samples.candidates, problem_id=problem.problem.id)
     evaluator = options.scorer if stored is None else stored.evaluator_for(samples, options)
     has_scores = problem.has_scores or options.strategy is not None
     scoring = options.scoring if options.max_risk is None else ALL

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from quorum.errors import EvaluatorFailed, QuorumError, Unavailable
-from quorum.models import Evaluator
-from quorum.models.capabilities import only_ranks, score_solutions, scores_alone
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.evaluator_calls import score_solutions
 from quorum.models.score_checks import LOG, has_failed
 from quorum.reranking.candidates import CandidateSet, read_candidates
 from quorum.reranking.choose import choose_given
@@ -22,7 +22,7 @@ def score(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     evaluator = models.evaluator
     if evaluator is None:
         raise TaskRefused("Scoring needs an evaluator, and this server runs without one.")
-    if not scores_alone(evaluator) and any(len(item["solutions"]) == 1 for item in fields["items"]):
+    if not evaluator.scores_alone and any(len(item["solutions"]) == 1 for item in fields["items"]):
         with refusing():
             raise cannot_score_alone("this request", evaluator)
     scores: list[float | None] = []
@@ -30,12 +30,12 @@ def score(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
         models.job.check()
         scores += _scores(evaluator, item["question"], item["solutions"])
     response = {"scores": scores, "model": evaluator.name, "usage": {"evaluator_tokens": evaluator.num_tokens}}
-    if only_ranks(evaluator):
+    if evaluator.only_ranks:
         response[LOGIT] = [score.logit if isinstance(score, RankScore) else None for score in scores]
     yield "done", response
 
 
-def _scores(evaluator: Evaluator, question: str, solutions: Sequence[str]) -> list[float | None]:
+def _scores(evaluator: BaseEvaluator, question: str, solutions: Sequence[str]) -> list[float | None]:
     """A failure must not pass for a solution that is too long, whose reward is 0."""
     try:
         scores = score_solutions(evaluator, question, solutions)
@@ -45,7 +45,7 @@ def _scores(evaluator: Evaluator, question: str, solutions: Sequence[str]) -> li
         LOG.error("%s", error)
         raise EvaluatorFailed("it cannot score at present. The log has the details.") from error
     if any(map(has_failed, scores)):
-        LOG.error("%s", getattr(evaluator, "note", None) or f"{evaluator.name} returned NaN.")
+        LOG.error("%s", evaluator.note or f"{evaluator.name} returned NaN.")
         raise EvaluatorFailed("it gave no number for a solution. The log has the details.")
     return scores
 
@@ -71,7 +71,7 @@ def rerank(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
 
 
 def rerank_response(
-    samples: CandidateSet, options: SelectorOptions, evaluator: Evaluator | None = None
+    samples: CandidateSet, options: SelectorOptions, evaluator: BaseEvaluator | None = None
 ) -> dict[str, Any]:
     """The response of `/v1/rerank`.
 

@@ -12,6 +12,7 @@ from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.models import SamplingParams
 from quorum.models.remote.errors import SERVER_FAILED
 from quorum.reranking.recalculation import correction_fields
+from quorum.samples.rank_scores import logit_field
 from quorum.server.worker.conversations import reply_fields, with_chat
 from quorum.server.worker.jobs import Event, JobModels, TaskRefused, finite, refusing
 from quorum.server.worker.live_text import LiveText
@@ -114,7 +115,7 @@ def _as_json(event: SolverEvent, question: str, numbers: dict[str, int], policy:
         case SamplesClustered(found):
             return "vote", {"clusters": [cluster_dict(each) for each in found], "num_samples": sum(map(len, found))}
         case SampleScored(sample, number):
-            return "score", {"sample": sample, "score": finite(number)}
+            return "score", {"sample": sample, "score": finite(number), **logit_field(number)}
         case Solved(solution):
             fields = {**solution.as_dict(), "description": solution.description}
             return "done", {**fields, "candidates": [_candidate(candidate) for candidate in solution.candidates]}
@@ -123,7 +124,13 @@ def _as_json(event: SolverEvent, question: str, numbers: dict[str, int], policy:
 def _candidate(candidate: Candidate) -> dict[str, Any]:
     fields = {name: getattr(candidate, name) for name in ("sample", "answer", "score", "generation", "num_tokens")}
     origin = {"round": candidate.round, "parents": list(candidate.parents)} if candidate.round else {}
-    return {**fields, "score": finite(candidate.score), **origin, **correction_fields(candidate)}
+    return {
+        **fields,
+        "score": finite(candidate.score),
+        **logit_field(candidate.score),
+        **origin,
+        **correction_fields(candidate),
+    }
 
 
 def health(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:

@@ -11,7 +11,7 @@ import torch
 
 import quorum
 from quorum.cli import main
-from quorum.models.capabilities import score_solutions
+from quorum.models.evaluator_calls import score_solutions
 from quorum.models.names import NUM_VERDICTS
 from quorum.runs.resuming import locked
 from tests.chat_server import ChatServer

@@ -11,14 +11,11 @@ from quorum.errors import InputError
 from quorum.evaluator.generative.methods import comparisons, written_verdicts
 from quorum.evaluator.generative.reply_evaluator import LabelEvaluator
 from quorum.loading.by_name import load_evaluator
-from quorum.loading.workers import WorkerEvaluator
-from quorum.models import Evaluator, capabilities
+from quorum.models import Evaluator
 from quorum.models.loading import load_model
 from quorum.models.model_folder import ModelCard
 from quorum.models.scripted import ScriptedEngine
 from quorum.models.transformers_engine import TransformersEngine
-from quorum.server.worker.jobs import Job
-from quorum.server.worker.shared_evaluator import JobEvaluator, SharedEvaluator
 from tests.reward_server import RewardStandIn
 from tests.tiny_models import save_tiny_model
 from tests.tiny_rewards import KINDS, save_tiny_probe, save_tiny_reward
@@ -87,32 +84,10 @@ def test_nor_does_it_on_a_server(kind: str) -> None:
         _check(load_evaluator(f"{server.url}#rm"), ENDS)
 
 
-def _all_that_it_does(evaluator):
-    return [
-        evaluator.score(PROBLEM, SOLUTIONS),
-        list(capabilities.score_problems(evaluator, [(PROBLEM, SOLUTIONS)])),
-        sorted(
-            (i, one.score, one.text) for i, one in capabilities.criticize(evaluator, [(PROBLEM, s) for s in SOLUTIONS])
-        ),
-        capabilities.num_checks(evaluator) > 1
-        and capabilities.check_solutions(evaluator, PROBLEM, [(SOLUTIONS[0], 1)]),
-        capabilities.scores_alone(evaluator),
-    ]
-
-
-@pytest.mark.parametrize("kind", ["embedded", "written verdicts", "comparisons"])
-def test_an_adapter_can_do_all_that_its_evaluator_can(kind, tmp_path, monkeypatch):
-    evaluator = EVALUATORS[kind](tmp_path)
-    expected = _all_that_it_does(evaluator)
-    monkeypatch.setattr("quorum.loading.workers._evaluator", lambda _: evaluator)
-    assert _all_that_it_does(WorkerEvaluator("name", evaluator.name, None, None, True)) == expected
-    assert _all_that_it_does(JobEvaluator(SharedEvaluator(evaluator), Job())) == expected
-
-
 @pytest.mark.slow
 def test_concurrent_requests_count_only_their_own_tokens():
     def tokens(_):
-        own = capabilities.for_request(evaluator)
+        own = evaluator.for_request()
         own.score(PROBLEM, SOLUTIONS)
         return own.num_tokens
 

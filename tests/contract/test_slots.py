@@ -12,7 +12,7 @@ from quorum.models.loading import load_model
 from quorum.models.mixed_sampler import MixedSampler
 from quorum.models.openai_engine import OpenAIEngine
 from quorum.models.prompts import solution_prompt
-from quorum.models.slots import Slots, has_slots
+from quorum.models.slots import Slots
 from quorum.models.transformers_engine import TransformersEngine
 from tests.tiny_models import save_tiny_model
 
@@ -49,7 +49,7 @@ def engine(request, tmp_path_factory):
 
 @pytest.fixture(autouse=True)
 def _needs_slots(engine):
-    if not has_slots(engine):
+    if not engine.has_slots:
         pytest.skip("does not apply: the engine has no slots")
 
 

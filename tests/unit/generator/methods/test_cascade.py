@@ -9,6 +9,8 @@ from quorum.cli import main
 from quorum.errors import InputError, Unavailable
 from quorum.generator.methods.cascade import HAND_OVER, is_sure
 from quorum.models.scripted import ScriptedEngine
+from quorum.server.worker import rescue
+from quorum.server.worker.jobs import Job, JobModels
 from quorum.solving.events import SampleCancelled, SampleDrawn, StageStarted
 from quorum.types import Candidate
 from tests.chat_server import ChatServer, serving
@@ -125,6 +127,7 @@ def test_the_server_tries_programs_except_in_chats(server):
         server.reply = lambda body: next(replies, {"content": RIGHT, "hangs": True})
         late = post(f"{url}/solve", {"question": QUESTION, "seed": 1, "timeout_s": 3})
         assert (late["answer"], late["degraded"]) == ("1/3", True)
+        assert all(note[0].isupper() for note in late["notes"])
 
 
 @pytest.mark.parametrize(
@@ -143,3 +146,34 @@ def test_the_server_tries_programs_except_in_chats(server):
 def test_the_numbers_of_the_question_count_however_they_are_written(question, expression, answer):
     solved = quorum.Solver(writing(*[f"answer = {expression}"] * 2), method="cascade").solve(question)
     assert (solved.answer, solved.stage) == (answer, "programs")
+
+
+@pytest.mark.slow
+def test_a_program_that_cannot_matter_is_cancelled():
+    programs = iter([{"content": HAND_OVER}])
+
+    def reply(body):
+        if len(body["messages"]) == 1:
+            return {"content": "\\boxed{7}"}
+        return next(programs, {"content": RIGHT, "hangs": True})
+
+    with ChatServer(reply).running() as chat:
+        solved = quorum.Solver(chat.url, n=3, method="cascade").solve(QUESTION)
+    assert (solved.answer, solved.stage, solved.degraded, solved.usage.num_cancelled) == ("7", "words", False, 2)
+
+
+@pytest.mark.slow
+def test_a_model_on_a_server_may_think_before_its_program():
+    with ChatServer(lambda body: {"content": RIGHT, "reasoning_content": "Let me see."}).running() as chat:
+        assert quorum.Solver(chat.url, n=3, method="cascade").solve(QUESTION).stage == "programs"
+        programs = [body for body in chat.bodies if len(body["messages"]) > 1]
+    assert [body.get("max_tokens") or body.get("max_completion_tokens") for body in programs] == [None, None]
+
+
+def test_a_vote_after_a_crash_names_its_stage():
+    sample = {"sample": 0, "answer": "7", "generation": "7", "num_tokens": 1, "finish_reason": "stop"}
+    seen = [("stage", {"stage": "programs"}), ("stage", {"stage": "words"}), ("candidate", sample)]
+    fields = {"question": QUESTION, "n": 3, "is_chat": False, "took_s": 1.0, "models": {}}
+    fields |= {"samples": rescue.arrived_samples(seen), "stage": rescue.last_stage(seen)}
+    ((_, result),) = rescue.vote(fields, JobModels(Job()))
+    assert (result["answer"], result["stage"]) == ("7", "words")

@@ -1,0 +1,108 @@
+"""The defaults that follow from what the models declare."""
+
+import json
+import re
+
+import pytest
+
+import quorum
+from quorum.api.solving import first_lines
+from quorum.cli import main
+from quorum.evaluator.generative.methods import comparisons, written_verdicts
+from quorum.loading.by_name import load_generator
+from quorum.loading.solving import named_evaluator
+from quorum.models.scripted import ScriptedEngine
+from quorum.server.defaults import solve_timeout_s
+from quorum.server.routes.solve import SolveRequest
+from quorum.server.settings import ServeSettings
+from quorum.server.worker import Models
+from quorum.server.worker.main import Worker
+from quorum.solving.defaults import SLOW_RACE, derive_defaults
+from quorum.solving.options import SolverOptions
+
+QUESTION = "What is 347 times 286?"
+SLIP = "347 * 286 = 99342. The answer is \\boxed{99342}."
+
+
+def generator(**members):
+    return type("Declaring", (ScriptedEngine,), members)(lambda prompt, seed: SLIP, name="model")
+
+
+def defaults(sampler, evaluator=None, **options):
+    return derive_defaults(sampler, evaluator, SolverOptions(**options), load=None)[-1]
+
+
+@pytest.mark.parametrize(
+    ("members", "expected"),
+    [
+        ({}, (32, "none", False, 60)),
+        ({"max_concurrent": 64}, (32, "none", False, 60)),
+        ({"is_slow": True}, (8, SLOW_RACE, True, 3600)),
+        ({"is_slow": True, "max_concurrent": 8}, (8, SLOW_RACE, True, 3600)),
+        ({"max_concurrent": 1}, (8, SLOW_RACE, True, 3600)),
+        ({"max_concurrent": 8}, (8, "race:3:8", True, 3600)),
+    ],
+)
+def test_a_generator_that_keeps_its_user_waiting_gets_a_race_recalculation_and_time(members, expected):
+    found = defaults(generator(**members))
+    assert (found.n, found.stop, found.recalculate, found.timeout_s) == expected
+
+
+def test_the_users_options_win():
+    found = defaults(generator(is_slow=True), n=20, stop="none", recalculate=False)
+    assert (found.n, found.stop, found.recalculate) == (20, "none", False)
+
+
+def test_the_race_gives_way_to_what_needs_all_samples():
+    slow = generator(is_slow=True)
+    assert defaults(slow, method="aggregate").stop == "none"
+    assert defaults(slow, comparisons(slow)).stop == "none"
+    assert defaults(slow, written_verdicts(slow), strategy="rr.all").stop == "none"
+    assert defaults(slow, method="cascade").stop == SLOW_RACE
+
+
+def test_a_slow_evaluator_only_gets_time():
+    found = defaults(generator(), written_verdicts(generator(is_slow=True)))
+    assert (found.n, found.stop, found.recalculate, found.timeout_s) == (32, "none", False, 3600)
+
+
+def test_the_evaluator_that_is_expected_before_loading_is_the_generators_own():
+    assert named_evaluator("embedded", None, None) == load_generator("embedded").own_evaluator == "embedded"
+    assert named_evaluator("embedded", "none", None) is None
+
+
+def test_python_solves_with_these_defaults():
+    slow, fast = (quorum.solve(QUESTION, generator=generator(is_slow=is_slow)) for is_slow in (True, False))
+    assert (slow.answer, slow.stopped is not None, slow.usage.num_samples <= 4) == ("99242", True, True)
+    assert (fast.answer, fast.stopped, fast.usage.num_samples) == ("99342", None, 32)
+
+
+def test_a_request_to_the_server_gets_them_too():
+    slow, settings = generator(max_concurrent=1), ServeSettings()
+    model = json.loads(json.dumps(Worker(Models(sampler=slow, defaults=defaults(slow)), print).description))["sampling"]
+    asked, size = SolveRequest(question=QUESTION).settings(settings, model)
+    assert (asked["n"], asked["stop"], asked["recalculate"]) == (8, SLOW_RACE, True)
+    assert solve_timeout_s(settings, model, max_tokens=size.max_tokens) == 3600
+    assert solve_timeout_s(ServeSettings(timeout_s=5), model, max_tokens=size.max_tokens) == 5
+    asked, _ = SolveRequest(question=QUESTION, n=3, stop="none", recalculate=False).settings(settings, model)
+    assert (asked["n"], asked["stop"], asked["recalculate"]) == (3, None, False)
+
+
+def test_the_first_lines_say_what_is_on_and_offer_only_what_works():
+    assert first_lines(quorum.Solver(generator(is_slow=True))) == [
+        f"Drawing up to 8 samples from model, with the stopping rule {SLOW_RACE} and recalculation.",
+        "You could turn on an evaluator (--evaluator MODEL).",
+    ]
+    first, second = first_lines(quorum.Solver(generator()))
+    assert first == "Drawing 32 samples from model."
+    assert re.findall(r"--\w+", second) == ["--evaluator", "--stop", "--recalculate"]
+    first, second = first_lines(quorum.Solver(generator(), method="aggregate"))
+    assert "the method aggregate" in first
+    assert "--stop" not in second
+
+
+def test_solve_begins_with_them_and_keeps_its_output_clean(capsys):
+    assert main(["solve", "--json", "--n", "2", "What is 2 + 3?"]) == 0
+    output, errors = capsys.readouterr()
+    assert errors.startswith("Drawing 2 samples from embedded, with the evaluator embedded.\n")
+    assert "answer" in json.loads(output)
