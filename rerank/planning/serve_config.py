@@ -95,8 +95,7 @@ def serve_yaml(plan: Plan, source: Source) -> str:
     }
     if plan.k is not None:
         settings["default_k" if STRATEGIES[plan.strategy].parameter == "k" else "default_top_n"] = plan.k
-    if plan.stop is not None:
-        settings["default_stop"] = plan.stop
+    settings["default_stop"] = plan.stop or "none"  # or a slow generator would get a race that the plan did not measure
     if _needs_evaluator(plan) and not plan.is_fixed:
         settings["default_scoring"] = plan.scoring
     if source.run_code:

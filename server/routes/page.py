@@ -117,6 +117,9 @@ class ExplainedCandidate(Body):
     sample: Sample
     answer: Answer | None
     score: Score | None
+    reward_model_logit: float | None = Field(
+        None, description="The raw reward behind the score, if the solve returned one."
+    )
     cluster: Sample | None
 
     @model_validator(mode="after")

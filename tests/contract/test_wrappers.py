@@ -153,8 +153,9 @@ def subclasses(base):
 def test_these_tests_cover_every_member_and_every_wrapper():
     assert members(BaseSampler) <= members(OddGenerator)
     assert members(BaseEvaluator) <= members(OddEvaluator)
-    assert subclasses(SamplerWrapper) <= GENERATOR_WRAPPERS.keys()
-    assert subclasses(EvaluatorWrapper) <= EVALUATOR_WRAPPERS.keys()
+    # By name, because a dataclass with slots leaves a second class behind.
+    wrappers = subclasses(SamplerWrapper) | subclasses(EvaluatorWrapper)
+    assert {kind.__name__ for kind in wrappers} <= {kind.__name__ for kind in GENERATOR_WRAPPERS | EVALUATOR_WRAPPERS}
 
 
 @pytest.mark.parametrize("kind", GENERATOR_WRAPPERS, ids=lambda kind: kind.__name__)

@@ -166,7 +166,7 @@ def test_a_program_that_cannot_matter_is_cancelled():
 def test_a_model_on_a_server_may_think_before_its_program():
     with ChatServer(lambda body: {"content": RIGHT, "reasoning_content": "Let me see."}).running() as chat:
         assert quorum.Solver(chat.url, n=3, method="cascade").solve(QUESTION).stage == "programs"
-        programs = [body for body in chat.bodies if len(body["messages"]) > 1]
+        programs = [body for body in chat.asked if len(body["messages"]) > 1]
     assert [body.get("max_tokens") or body.get("max_completion_tokens") for body in programs] == [None, None]
 
 
