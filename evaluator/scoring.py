@@ -9,7 +9,7 @@ from typing import Any, Self
 
 from quorum.evaluator.calibration import calibration_of
 from quorum.evaluator.generative.reply_evaluator import UNTRAINED, Calibrate
-from quorum.evaluator.own_reply import untrained_reply
+from quorum.evaluator.own_reply import ReplyTokens, untrained_reply
 from quorum.evaluator.reward_models.formats import RLHFLOW_ORM, is_named_orm
 from quorum.evaluator.reward_models.step_tags import StepTagModel, find_step_tags
 from quorum.evaluator.verdict import LabelAudit, VerdictQuestion, VerdictTokens, audit_labels, score_of, solution_tokens
@@ -173,6 +173,14 @@ class Scorer(BaseEvaluator):
     @property
     def scores_steps(self) -> bool:
         return isinstance(self.model, StepTagModel)
+
+    @property
+    def reward_format(self) -> str | None:
+        return self.model.format.name if isinstance(self.model, StepTagModel) else None
+
+    @property
+    def judges_own_reply(self) -> bool:
+        return isinstance(self.model, VerdictModel) and isinstance(self.model.verdict, ReplyTokens)
 
     @property
     def torch_model(self) -> Any:

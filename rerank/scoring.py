@@ -6,18 +6,12 @@ from contextlib import contextmanager
 from dataclasses import replace
 from operator import attrgetter
 from time import perf_counter
-from typing import TYPE_CHECKING, Protocol, runtime_checkable
+from typing import Protocol, runtime_checkable
 
 from quorum.errors import EvaluatorFailed, QuorumError
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.caller import cancelled
-from quorum.models.capabilities import (
-    check_solutions,
-    criticize,
-    num_checks,
-    only_ranks,
-    score_solutions,
-    scores_alone,
-)
+from quorum.models.evaluator_calls import check_solutions, criticize, score_solutions
 from quorum.models.protocols import Critique
 from quorum.models.score_checks import catching_failures, checked_scores, has_failed
 from quorum.reranking.candidates import CandidateSet
@@ -26,9 +20,6 @@ from quorum.reranking.scoring_rules import Call, PartialScores, replay_rule, sco
 from quorum.reranking.selector import Selector
 from quorum.reranking.strategies import Strategy
 from quorum.types import Candidate
-
-if TYPE_CHECKING:
-    from quorum.models import Evaluator
 
 
 @runtime_checkable
@@ -50,7 +41,7 @@ class CachedScorer:
         num_failed: scores and checks that came back as NaN.
     """
 
-    def __init__(self, evaluator: "Evaluator | None", problem: str) -> None:
+    def __init__(self, evaluator: BaseEvaluator | None, problem: str) -> None:
         self._evaluator = evaluator
         self.problem = problem
         self._scores: dict[str, float | None] = {}
@@ -66,17 +57,17 @@ class CachedScorer:
     @property
     def note(self) -> str | None:
         """What went wrong while scoring, from evaluators that keep track of it."""
-        note: str | None = getattr(self._evaluator, "note", None)
-        return note
+        return None if self._evaluator is None else self._evaluator.note
 
     def only_ranks(self, samples: CandidateSet) -> bool:
         """Whether the evaluator's scores only rank; without one, those that the candidates have."""
-        return only_ranked(samples.clusters) if self._evaluator is None else only_ranks(self._evaluator)
+        return only_ranked(samples.clusters) if self._evaluator is None else self._evaluator.only_ranks
 
     def score_for(self, selector: Selector, samples: CandidateSet) -> dict[int, float | None]:
         """The scores that a selector asks for. An evaluator that compares solutions is asked only if it must be."""
-        is_optional = not selector.needs.scores and not scores_alone(self._evaluator)
-        wanted = () if is_optional or self._evaluator is None else selector.to_score(samples)
+        if self._evaluator is None or not (selector.needs.scores or self._evaluator.scores_alone):
+            return {}
+        wanted = selector.to_score(samples)
         return self.score(wanted) if wanted else {}
 
     def score(self, candidates: Sequence[Candidate]) -> dict[int, float | None]:
@@ -84,14 +75,14 @@ class CachedScorer:
         self.error = None
         if self._evaluator is None:
             return {}
-        if isinstance(self._evaluator, CandidateEvaluator) and scores_alone(self._evaluator):
+        if isinstance(self._evaluator, CandidateEvaluator) and self._evaluator.scores_alone:
             with self._attempt(len(candidates)), catching_failures(self._evaluator):
                 results = self._evaluator.score_candidates(self.problem, candidates)
                 scores = self._usable(checked_scores(self._evaluator, results, len(candidates)))
                 return {candidate.sample: score for candidate, score in zip(candidates, scores, strict=True)}
             return {}
         texts = [text for text in dict.fromkeys(c.generation for c in candidates) if text not in self._scores]
-        with self._attempt(len(texts) * num_checks(self._evaluator)):
+        with self._attempt(len(texts) * self._evaluator.num_checks):
             scores = self._usable(score_solutions(self._evaluator, self.problem, texts))
             self._scores.update(zip(texts, scores, strict=True))
             return {candidate.sample: self._scores[candidate.generation] for candidate in candidates}
@@ -111,7 +102,7 @@ class CachedScorer:
         if self._evaluator is None:
             return replay_rule(rule, strategy, samples.clusters, k=k, has_texts=True)
         key = attrgetter("sample" if isinstance(self._evaluator, CandidateEvaluator) else "generation")
-        size, before = num_checks(self._evaluator), self.num_calls
+        size, before = self._evaluator.num_checks, self.num_calls
         asked = score_by_rule(rule, strategy, samples.clusters, self._ask, k=k, num_checks=size, key=key)
         if self.error is None:
             return asked
@@ -120,7 +111,7 @@ class CachedScorer:
 
     def _ask(self, calls: Sequence[Call]) -> list[float | None]:
         """Once the evaluator has failed, the remaining calls fail without it."""
-        if self.error is None and num_checks(self._evaluator) > 1:
+        if self.error is None and self._evaluator is not None and self._evaluator.num_checks > 1:
             with self._attempt(len(calls)):
                 checks = [(c.generation, check) for c, check in calls]
                 results = self._usable(check_solutions(self._evaluator, self.problem, checks))

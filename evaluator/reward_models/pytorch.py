@@ -169,6 +169,10 @@ class RewardModel(BaseEvaluator):
         return self._encode.has_steps
 
     @property
+    def reward_format(self) -> str:
+        return self.format.name
+
+    @property
     def torch_model(self) -> Any:
         return self.model
 

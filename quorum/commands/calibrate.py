@@ -23,6 +23,7 @@ from quorum.terminal import Progress, inert
 
 if TYPE_CHECKING:
     from quorum.evaluator.calibration import EvaluatorCalibration
+    from quorum.models.base_evaluator import BaseEvaluator
     from quorum.models.model_folder import ModelCard
 
 EXAMPLES = ("quorum calibrate held-out.jsonl --evaluator runs/evaluator/model",)
@@ -117,23 +118,21 @@ def run(args: argparse.Namespace) -> int:
         files=[file.name for file in files],
     )
     card = read_card(args.evaluator) or _first_card(evaluator)
-    used = getattr(evaluator, "format", None) or getattr(getattr(evaluator, "model", None), "format", None)
-    changes = {"calibration": calibration.model_dump(mode="json"), "reward_format": used and used.name}
+    changes = {"calibration": calibration.model_dump(mode="json"), "reward_format": evaluator.reward_format}
     write_card(card.model_copy(update=changes), args.evaluator)
     for line in _as_text(calibration):
         print(inert(line), file=sys.stderr)
     return 0
 
 
-def _first_card(evaluator: object) -> "ModelCard":
+def _first_card(evaluator: "BaseEvaluator") -> "ModelCard":
     """A card for a model that has none. It records the prompt that the calibration used."""
-    from quorum.evaluator.own_reply import ReplyTokens
     from quorum.models.model_folder import ModelCard
     from quorum.models.prompts import DEFAULT_VERDICT
 
-    if isinstance(getattr(getattr(evaluator, "model", None), "verdict", None), ReplyTokens):
+    if evaluator.judges_own_reply:
         return ModelCard(kind="evaluator", chat=True, score="reply")
-    score: Literal["steps"] | None = "steps" if getattr(evaluator, "scores_steps", False) else None
+    score: Literal["steps"] | None = "steps" if evaluator.scores_steps else None
     return ModelCard(kind="evaluator", prompt=DEFAULT_VERDICT.template, score=score)
 
 

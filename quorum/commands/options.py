@@ -104,7 +104,7 @@ def add_read_arguments(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--score-transform",
         choices=SCORE_TRANSFORMS,
-        help="convert scores outside [0, 1]: sigmoid for logits, or minmax over all files",
+        help="convert scores outside [0, 1]: sigmoid for raw rewards, or minmax for ratings on a fixed scale",
     )
     group.add_argument(
         "--score",
@@ -168,7 +168,8 @@ def add_grade_arguments(parser: argparse.ArgumentParser) -> None:
         "--references",
         type=Path,
         metavar="FILE",
-        help="problems whose expected answers are joined to the samples, by the question or by id",
+        help="problems whose expected answers are joined to the samples: by the question, or by id unless the "
+        "questions differ",
     )
     add_read_arguments(parser)
     parser.add_argument("--workers", type=positive, metavar="W", help="number of processes (default: one per core)")

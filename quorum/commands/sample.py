@@ -11,8 +11,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorum.commands.help import reword
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read
+from quorum.commands.help import reword
 from quorum.commands.model_options import add_generator_argument, add_sampling_arguments
 from quorum.commands.options import (
     add_bulk_arguments,
@@ -51,8 +51,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_generator_argument(parser, required=True)
     add_limit_argument(parser)
     add_sampling_arguments(parser, n=64)
-    reword(parser, "--method", "independent samples; aggregate, in which each new solution reads several earlier ones; or refine, in which "
-    "the generator criticizes the best ones and rewrites them (default: independent)")
+    reword(
+        parser,
+        "--method",
+        "independent samples; aggregate, in which each new solution reads several earlier ones; or refine, in which "
+        "the generator criticizes the best ones and rewrites them (default: independent)",
+    )
     parser.add_argument("--greedy", action="store_true", help="add one greedy sample per problem")
     parser.add_argument(
         "--examples",

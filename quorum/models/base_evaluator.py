@@ -66,6 +66,16 @@ class BaseEvaluator(ABC):
         """Whether it is a process reward model, which combines the scores of a solution's steps."""
         return False
 
+    @property
+    def reward_format(self) -> str | None:
+        """The name of the format in which a reward model reads solutions. A calibration holds only for it."""
+        return None
+
+    @property
+    def judges_own_reply(self) -> bool:
+        """Whether a chat model reads each solution as its own reply, instead of in the verdict prompt."""
+        return False
+
     # How it runs.
 
     @property
@@ -81,6 +91,11 @@ class BaseEvaluator(ABC):
     @property
     def waits_for_samples(self) -> bool:
         """Whether it can score only after the generator's running samples have ended."""
+        return False
+
+    @property
+    def rereads_corrections(self) -> bool:
+        """Whether it judges a sample from the generator's cache, so that a corrected one costs a new reading."""
         return False
 
     @property

@@ -60,6 +60,18 @@ class EvaluatorWrapper(BaseEvaluator):
         return self.inner.scores_steps
 
     @property
+    def reward_format(self) -> str | None:
+        return self.inner.reward_format
+
+    @property
+    def judges_own_reply(self) -> bool:
+        return self.inner.judges_own_reply
+
+    @property
+    def rereads_corrections(self) -> bool:
+        return self.inner.rereads_corrections
+
+    @property
     def runs_model(self) -> bool:
         return self.inner.runs_model
 

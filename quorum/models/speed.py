@@ -8,6 +8,6 @@ SLOW_N = 8  # the same for a generator that `keeps_waiting`
 
 def keeps_waiting(generator: BaseSampler) -> bool:
     """Whether DEFAULT_N samples would take too long: the generator is slow, or writes only a few at once."""
-    if generator.is_slow:
+    if generator.max_concurrent is not None and generator.max_concurrent <= SLOW_N:
         return True
-    return generator.max_concurrent is not None and generator.max_concurrent <= SLOW_N
+    return generator.is_slow  # may cost a request

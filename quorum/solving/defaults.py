@@ -18,7 +18,8 @@ from quorum.reranking.strategy_selector import Calibration
 from quorum.solving.options import NONE, SolverOptions, selector_options
 from quorum.solving.solver import check_method, stop_rule
 
-SLOW_RACE = "race:2:2"  # `python -m lab.studies.recalculation.races` compares others
+SLOW_RACE = "race:agree:2"  # `python -m lab.studies.recalculation.races` compares others
+SERIAL_RACE = "race:agree:1"  # the same for a generator that writes one sample at a time
 TIMEOUT_S = 60.0  # of a request to the server
 SLOW_TIMEOUT_S = 3600.0  # two cores write about ten tokens a second
 
@@ -119,8 +120,13 @@ def _race(
     generator: BaseSampler, evaluator: BaseEvaluator | None, options: SolverOptions, choosing: SelectorOptions
 ) -> StopRule | None:
     """The race that suits the generator; None if the options or the evaluator need all samples."""
-    has_few_slots = generator.max_concurrent is not None and generator.max_concurrent < DEFAULT_SLOTS
-    race = parse_rule(SLOW_RACE if generator.is_slow or has_few_slots else "race")
+    num_slots = generator.max_concurrent or DEFAULT_SLOTS
+    if num_slots == 1:
+        race = parse_rule(SERIAL_RACE)
+    elif num_slots < DEFAULT_SLOTS or generator.is_slow:
+        race = parse_rule(SLOW_RACE)
+    else:
+        race = parse_rule("race")
     try:
         check_method(*find_method(options.method, options.rounds), options=choosing, stop=race)
         make_selector(choosing, evaluator, stop=race)

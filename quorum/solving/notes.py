@@ -46,7 +46,8 @@ def check_notes(choice: Choice, problem: str, min_score: float, *, runs_code: bo
         return []
     false = false_calculations(choice.given.generation, problem)[:1]
     notes = [f"The chosen solution has a false calculation: {text}" for text in false]
-    if max((c.score for c in choice.candidates if c.score is not None), default=1.0) < min_score:
+    is_checked = choice.given.score is not None  # a corrected solution may stay unread
+    if is_checked and max((c.score for c in choice.candidates if c.score is not None), default=1.0) < min_score:
         advice = "" if runs_code else " Let the model calculate with --run-code."
         notes.append(f"No solution passed the evaluator's check, so the answer is probably wrong.{advice}")
     return notes

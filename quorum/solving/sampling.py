@@ -6,24 +6,21 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from quorum.answers.policy import Policy
 from quorum.errors import InputError, QuorumError
 from quorum.models import Completion, Request, SamplingParams
 from quorum.models.base_sampler import BaseSampler
 from quorum.models.caller import cancelled
 from quorum.models.slots import Slots
-from quorum.reranking.candidates import answer_labels
 from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.stopping.monitor import Reason, StoppingMonitor
 from quorum.solving.events import (
     Event,
-    RaceStanding,
     RoundStarted,
     SampleCancelled,
     SampleDrawn,
-    SampleScored,
     SamplesStarted,
 )
+from quorum.solving.online_vote import OnlineVote
 from quorum.solving.result import Usage
 from quorum.types import Candidate
 
@@ -91,7 +88,7 @@ class Sampling:
         for completion in self._arriving(requests):
             yield self._keep(completion, round=number, parents=parents[completion.request])
 
-    def in_batches(self, vote: "OnlineVote") -> Iterator[Event]:
+    def in_batches(self, vote: OnlineVote) -> Iterator[Event]:
         """Ask for a few samples at a time, and wait for all of them. For an engine that cannot cancel."""
         samples = range(0)
         while self.stopped is None:
@@ -103,7 +100,7 @@ class Sampling:
             yield from vote.add([self.candidates.get(i) or Candidate(i, None) for i in samples])
             self.stopped = self._reason(vote.monitor)
 
-    def in_slots(self, vote: "OnlineVote", slots: Slots) -> Iterator[Event]:
+    def in_slots(self, vote: OnlineVote, slots: Slots) -> Iterator[Event]:
         """Replace each finished sample at once, and cancel the running ones when the rule is met."""
         num_samples, num_arrived = len(self._request.seeds), 0
         arriving = self._draw(range(num_samples), slots)
@@ -157,7 +154,7 @@ class Sampling:
             num_cut_off=sum(completion.finish_reason == "length" for completion in drawn),
         )
 
-    def _count(self, sample: int, vote: "OnlineVote") -> Iterator[Event]:
+    def _count(self, sample: int, vote: OnlineVote) -> Iterator[Event]:
         """Count a sample that has arrived. A guarantee holds only if samples count in their own order."""
         if not vote.in_order:
             yield from vote.add([self.candidates[sample]])
@@ -216,48 +213,3 @@ def as_candidate(completion: Completion, answer: str | None, *, model: str) -> C
 
 def _numbered(on_text: Callable[[int, str], None], samples: Sequence[int], index: int, text: str) -> None:
     on_text(samples[index], text)
-
-
-class OnlineVote:
-    """Clusters and scores samples as they arrive, and shows them to a stopping rule.
-
-    Args:
-        scorer: None if the rule needs no scores.
-        in_order: see `StopRule.counts_in_order`.
-
-    Attributes:
-        samples: the indices of those that have been counted.
-        scores: by sample index.
-    """
-
-    def __init__(
-        self,
-        monitor: StoppingMonitor,
-        scorer: CachedScorer | None,
-        question: str,
-        policy: Policy,
-        *,
-        in_order: bool,
-    ) -> None:
-        self.in_order = in_order
-        self.monitor, self._scorer, self._question, self._policy = monitor, scorer, question, policy
-        self._counted: list[Candidate] = []
-        self.samples: set[int] = set()
-        self.scores: dict[int, float | None] = {}
-
-    def add(self, candidates: list[Candidate]) -> Iterator[Event]:
-        answered = [candidate for candidate in candidates if candidate.answer is not None]
-        scores = self._scorer.score(answered) if self._scorer is not None and answered else {}
-        self.scores |= scores
-        yield from (SampleScored(sample, score) for sample, score in scores.items())
-        self._counted += candidates
-        labels = answer_labels(self._question, self._counted, self._policy)
-        for candidate, label in zip(candidates, labels[-len(candidates) :], strict=True):
-            sample = candidate.sample
-            # The score of a reply without an answer does not tell that it has failed.
-            is_unchecked = candidate.is_literal and self.monitor.race is not None
-            self.monitor.add(sample, label, scores.get(sample), pending=sample not in scores or is_unchecked)
-            self.samples.add(sample)
-        if (race := self.monitor.race) is not None:
-            answer = None if race.leader is None else self._counted[labels.index(race.leader)].answer
-            yield RaceStanding(answer, race.lead, race.needed)

@@ -53,9 +53,10 @@ from quorum.solving.notes import (
     model_notes,
     round_notes,
 )
+from quorum.solving.online_vote import OnlineVote
 from quorum.solving.options import NONE, SolverOptions, shared_options
 from quorum.solving.result import SolvedProblem, Timings, Usage, solved_problem
-from quorum.solving.sampling import OnlineVote, Sampling, as_candidate
+from quorum.solving.sampling import Sampling, as_candidate
 from quorum.types import Candidate, Problem
 
 

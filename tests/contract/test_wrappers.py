@@ -66,7 +66,8 @@ class OddEvaluator(BaseEvaluator):
 
     name, num_tokens = "verdicts:odd", 0
     scores_alone = runs_model = False
-    only_ranks = scores_steps = is_slow = waits_for_samples = True
+    only_ranks = scores_steps = is_slow = waits_for_samples = rereads_corrections = judges_own_reply = True
+    reward_format = "a format"
     note, min_score, num_checks, asked_sampler, torch_model = "a note", 0.25, 3, ASKED, MODEL
 
     def score(self, problem, solutions):

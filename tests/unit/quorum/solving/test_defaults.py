@@ -17,7 +17,7 @@ from quorum.server.routes.solve import SolveRequest
 from quorum.server.settings import ServeSettings
 from quorum.server.worker import Models
 from quorum.server.worker.main import Worker
-from quorum.solving.defaults import SLOW_RACE, derive_defaults
+from quorum.solving.defaults import SERIAL_RACE, SLOW_RACE, derive_defaults
 from quorum.solving.options import SolverOptions
 
 QUESTION = "What is 347 times 286?"
@@ -39,7 +39,7 @@ def defaults(sampler, evaluator=None, **options):
         ({"max_concurrent": 64}, (32, "none", False, 60)),
         ({"is_slow": True}, (8, SLOW_RACE, True, 3600)),
         ({"is_slow": True, "max_concurrent": 8}, (8, SLOW_RACE, True, 3600)),
-        ({"max_concurrent": 1}, (8, SLOW_RACE, True, 3600)),
+        ({"max_concurrent": 1}, (8, SERIAL_RACE, True, 3600)),
         ({"max_concurrent": 8}, (8, "race:3:8", True, 3600)),
     ],
 )
@@ -81,7 +81,7 @@ def test_a_request_to_the_server_gets_them_too():
     slow, settings = generator(max_concurrent=1), ServeSettings()
     model = json.loads(json.dumps(Worker(Models(sampler=slow, defaults=defaults(slow)), print).description))["sampling"]
     asked, size = SolveRequest(question=QUESTION).settings(settings, model)
-    assert (asked["n"], asked["stop"], asked["recalculate"]) == (8, SLOW_RACE, True)
+    assert (asked["n"], asked["stop"], asked["recalculate"]) == (8, SERIAL_RACE, True)
     assert solve_timeout_s(settings, model, max_tokens=size.max_tokens) == 3600
     assert solve_timeout_s(ServeSettings(timeout_s=5), model, max_tokens=size.max_tokens) == 5
     asked, _ = SolveRequest(question=QUESTION, n=3, stop="none", recalculate=False).settings(settings, model)
