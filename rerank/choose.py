@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from quorum.errors import InputError
-from quorum.models.base_evaluator import as_evaluator
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.clusters import SUM_DECIMALS, Cluster, is_scored, largest_clusters
 from quorum.reranking.options import SelectorOptions, make_selector
@@ -18,7 +18,7 @@ from quorum.reranking.strategy_selector import StrategySelector
 from quorum.types import Candidate
 
 if TYPE_CHECKING:
-    from quorum.models import Evaluator
+    pass
 
 RECALCULATED = "The confidence is not calibrated, because samples were recalculated."
 SCORED_ALL = "The scoring rule saved no calls, because in a softmax any solution can outweigh all others."
@@ -177,13 +177,12 @@ def _scored_and_ranked(
     return samples, dict(asked.scores), selector.rank_estimated(samples, asked), asked
 
 
-def choose_given(samples: CandidateSet, options: SelectorOptions, evaluator: "Evaluator | None") -> Choice:
+def choose_given(samples: CandidateSet, options: SelectorOptions, evaluator: BaseEvaluator | None) -> Choice:
     """Choose among the solutions that a caller brings: with an evaluator, or else by the scores that they have.
 
     Raises:
         InputError: see `make_selector`; or a reranker cannot read these solutions.
     """
-    evaluator = as_evaluator(evaluator)
     selector = make_selector(
         options if evaluator is not None else replace(options, calibrations=None),
         evaluator,

@@ -11,6 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from quorum.models import Completion, Request, SamplingParams
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.base_sampler import BaseSampler
 from quorum.server.worker import Models
 from tests.processes import wait_until
 
@@ -18,7 +20,7 @@ ROOT = Path(__file__).parents[1]
 _EQUATION = re.compile(r"(-?\d+(?:\.\d+)?) ?([-+*/]) ?(-?\d+(?:\.\d+)?) ?= ?(-?\d+(?:\.\d+)?)")
 
 
-class EquationEvaluator:
+class EquationEvaluator(BaseEvaluator):
     """Scores solutions by their arithmetic. The same text always gets the same score."""
 
     name = "equations"
@@ -48,7 +50,7 @@ def _value(a: float, operator: str, b: float) -> float:
     return a / b if b else float("nan")
 
 
-class FileSampler:
+class FileSampler(BaseSampler):
     """Samples the solutions in a file: some at once, the rest when a second file exists."""
 
     def __init__(self, path: Path) -> None:

@@ -12,6 +12,7 @@ from quorum.embedded import DEMO_SAMPLES
 from quorum.loading import by_name
 from quorum.loading.serving import NamedModels
 from quorum.models import Completion, Request, SamplingParams
+from quorum.models.base_sampler import BaseSampler
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.selector import Needs, Ranking, Selector, rank_by_confidence, register_selector
 from quorum.server.worker import Models
@@ -39,10 +40,10 @@ def rows_of(question: str, n: int) -> list[dict[str, Any]]:
     return [{**rows[i if i < len(rows) else i * i // 7 % len(rows)], "sample": i} for i in range(n)]
 
 
-class Recorded:
+class Recorded(BaseSampler):
     """Solves the demo's problems with their recorded samples, and answers any other prompt like a fickle judge."""
 
-    name = "embedded"
+    name = own_evaluator = "embedded"
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         for number, request in enumerate(requests):

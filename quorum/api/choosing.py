@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from quorum.api.answers import cell_text, known_cell
 from quorum.errors import InputError, explained_imports
+from quorum.models.base_evaluator import BaseEvaluator, as_evaluator
 from quorum.reranking.candidates import read_candidates
 from quorum.reranking.choose import choose_given
 from quorum.reranking.options import SelectorOptions, make_selector
@@ -159,9 +160,11 @@ def _number(name: str, value: Any) -> float | None:
         raise InputError(f"`{name}` must be a number; got one that is too large for a float.") from None
 
 
-def _loaded(evaluator: "str | Path | Evaluator | None") -> "tuple[Evaluator | None, Mapping[str, Calibration] | None]":
+def _loaded(
+    evaluator: "str | Path | Evaluator | None",
+) -> "tuple[BaseEvaluator | None, Mapping[str, Calibration] | None]":
     if not isinstance(evaluator, str | Path):
-        return evaluator, None
+        return as_evaluator(evaluator), None
     path = Path(evaluator)
     file = path.stat() if path.exists() else None
     if file is None and path.suffix == ".json":
@@ -171,7 +174,7 @@ def _loaded(evaluator: "str | Path | Evaluator | None") -> "tuple[Evaluator | No
 
 @lru_cache(maxsize=4)
 @explained_imports()
-def _load(name: str, _version: tuple[int, int] | None) -> "tuple[Evaluator, Mapping[str, Calibration] | None]":
+def _load(name: str, _version: tuple[int, int] | None) -> "tuple[BaseEvaluator, Mapping[str, Calibration] | None]":
     """A new version of a file is read again."""
     from quorum.loading.by_name import load_evaluator
     from quorum.loading.calibration import load_calibrations

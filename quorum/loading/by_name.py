@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING
 from quorum.errors import InputError
 from quorum.installation import REAL_MODEL_NOTE, local_model_command
 from quorum.loading.local import LOCAL, is_local
-from quorum.models import Evaluator, Sampler
-from quorum.models.capabilities import runs_model
+from quorum.models.base_evaluator import BaseEvaluator
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.llama_cpp.gguf_file import read_gguf
 from quorum.models.llama_cpp.names import gguf_path, is_gguf
 from quorum.models.mixed_sampler import MixedSampler
@@ -56,7 +56,7 @@ EMBEDDED_MODELS = Path(str(files("quorum.embedded")))  # a folder for each kind 
 
 def load_generator(
     name: str, *, device: str | None = None, precision: Precision | None = None, chat: bool | None = None
-) -> Sampler:
+) -> BaseSampler:
     """Load a generator.
 
     Args:
@@ -98,8 +98,8 @@ def load_evaluator(
     device: str | None = None,
     precision: Precision | None = None,
     calibrated: bool = True,
-    generator: Sampler | None = None,
-) -> Evaluator:
+    generator: BaseSampler | None = None,
+) -> BaseEvaluator:
     """Load an evaluator.
 
     Args:
@@ -171,7 +171,7 @@ def load_evaluator(
     return LabelEvaluator(engine, prompt=prompt, calibrate=calibrate)
 
 
-def _local(generator: Sampler | None, *, calibrated: bool, step_score: StepScore | None) -> Evaluator:
+def _local(generator: BaseSampler | None, *, calibrated: bool, step_score: StepScore | None) -> BaseEvaluator:
     from quorum.evaluator.local import DEFAULT_WEIGHTS, RAW, LocalEvaluator
     from quorum.models.llama_engine import LlamaEngine
 
@@ -184,7 +184,7 @@ def _local(generator: Sampler | None, *, calibrated: bool, step_score: StepScore
     return LocalEvaluator(engine, DEFAULT_WEIGHTS if calibrated else RAW, waits_for_samples=shared is not None)
 
 
-def _reranker(path: str) -> Evaluator:
+def _reranker(path: str) -> BaseEvaluator:
     from quorum.reranking.learned.reranker import Reranker
 
     return Reranker.load(Path(path))
@@ -192,7 +192,7 @@ def _reranker(path: str) -> Evaluator:
 
 def _loaded(
     path: str, *, device: str | None, precision: Precision | None, calibrated: bool, step_score: StepScore | None
-) -> Evaluator:
+) -> BaseEvaluator:
     """The evaluator that runs a reward model or a language model in this process."""
     from quorum.evaluator.reward_models.heads import is_reward_model
     from quorum.evaluator.reward_models.pytorch import RewardModel
@@ -213,7 +213,7 @@ def _loaded(
     return evaluator
 
 
-def _served(name: str, *, step_score: StepScore | None) -> Evaluator:
+def _served(name: str, *, step_score: StepScore | None) -> BaseEvaluator:
     """The evaluator behind a server: a reward model, or a language model that Quorum asks for a verdict."""
     from quorum.evaluator.generative.reply_evaluator import UNTRAINED, LabelEvaluator
     from quorum.evaluator.reward_models.remote import find_reward_server
@@ -241,7 +241,9 @@ def _check_writes(path: str) -> None:
         )
 
 
-def _asking(name: str, *, device: str | None, precision: Precision | None, generator: Sampler | None) -> Evaluator:
+def _asking(
+    name: str, *, device: str | None, precision: Precision | None, generator: BaseSampler | None
+) -> BaseEvaluator:
     """The evaluator that asks a generator, which is loaded unless it is the one that samples the solutions."""
     from quorum.evaluator.generative.methods import METHODS
 
@@ -267,9 +269,9 @@ def is_reranker(name: str | None) -> bool:
     return name is not None and is_reranker_file(Path(name))
 
 
-def is_model(model: str | Sampler | Evaluator | None) -> bool:
-    """Whether a name or an engine is a language model, unlike a reranker."""
-    return not is_reranker(model) if isinstance(model, str) else runs_model(model)
+def is_model(name: str) -> bool:
+    """Whether a name stands for a language model, unlike a reranker."""
+    return not is_reranker(name)
 
 
 def asks_generator(name: str) -> bool:
@@ -380,10 +382,9 @@ def notices(generator: str, evaluator: str | None, *, command: str = "solve") ->
     return (*found, REAL_MODEL_NOTE + local_model_command(command, *example)) if found else ()
 
 
-def evaluator_notes(evaluator: Evaluator | None) -> tuple[str, ...]:
+def evaluator_notes(evaluator: BaseEvaluator) -> tuple[str, ...]:
     """What users should know about an evaluator's scores, such as that they are no probabilities."""
-    note = getattr(evaluator, "note", None)
-    return (note,) if note else ()
+    return (evaluator.note,) if evaluator.note else ()
 
 
 def model_card(name: str, kind: Kind) -> ModelCard | None:

@@ -86,8 +86,9 @@ def load_models(
     if isinstance(generator, str):
         notes += load.notices(generator, named_evaluator(generator, evaluator, options.method), command=command)
         precision = load.precision_for(generator, options.precision)
-        generator = load.load_generator(generator, device=options.device, precision=precision, chat=options.chat)
-    sampler = as_sampler(generator)
+        sampler = load.load_generator(generator, device=options.device, precision=precision, chat=options.chat)
+    else:
+        sampler = as_sampler(generator)
     if find_method(options.method, None)[0].first_stage is not None:
         sampler.keep_caches()  # or the two stages would overwrite each other's prompts
 

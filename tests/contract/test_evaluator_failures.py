@@ -11,6 +11,7 @@ import torch
 
 import quorum
 from quorum.cli import main
+from quorum.models.base_evaluator import as_evaluator
 from quorum.models.evaluator_calls import score_solutions
 from quorum.models.names import NUM_VERDICTS
 from quorum.runs.resuming import locked
@@ -154,7 +155,7 @@ def is_scored(folder):
 @pytest.mark.parametrize("name", COMMANDS)
 def test_commands(kind, name, model, tmp_path, monkeypatch):
     """Commands take no object, so this one stands behind the name of a server."""
-    monkeypatch.setattr("quorum.loading.by_name._served", lambda *_, **__: Moody())
+    monkeypatch.setattr("quorum.loading.by_name._served", lambda *_, **__: as_evaluator(Moody()))
     monkeypatch.setattr("quorum.reranking.batch.files.MODEL_BUCKETS", 2)
     arguments = command(name, tmp_path, ["2 + 3? list", f"3 + 2? {kind}"], model=model, evaluator=model.url)
     assert main(arguments) == (kind in FAILING)

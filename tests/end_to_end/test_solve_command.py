@@ -36,6 +36,10 @@ def believes(prompt: str, label: str) -> float:
     return 0.99 if is_correct == (label == LABELS[0]) else 0.01
 
 
+class ScriptedEmbedded(ScriptedEngine):
+    own_evaluator = "embedded"
+
+
 @pytest.fixture
 def scripted(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     """Embedded models that follow a script; their folders hold nothing but cards and names."""
@@ -46,7 +50,7 @@ def scripted(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
             (folder / name).write_text("{}")
         write_card(ModelCard(kind=kind, demonstration=NOTICE), folder)
     monkeypatch.setattr(load, "EMBEDDED_MODELS", tmp_path / "embedded")
-    monkeypatch.setattr(load, "load_generator", lambda name, **_: ScriptedEngine(says, name="scripted generator"))
+    monkeypatch.setattr(load, "load_generator", lambda name, **_: ScriptedEmbedded(says, name="scripted generator"))
     monkeypatch.setattr("quorum.loading.calibration._is_story", lambda question: True)
     judge = LabelEvaluator(ScriptedEngine(says, probs=believes, name="scripted evaluator"))
     monkeypatch.setattr(load, "load_evaluator", lambda name, **_: judge)

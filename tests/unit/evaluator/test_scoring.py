@@ -14,6 +14,7 @@ from quorum.evaluator.calibration import EvaluatorCalibration, ScoreMap
 from quorum.evaluator.generative.reply_evaluator import LabelEvaluator
 from quorum.evaluator.scored_files import ScoreTally, largest_drift, rows_to_score, score_file, scored_rows
 from quorum.evaluator.scoring import Scorer
+from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.model_folder import ModelCard
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS
 from quorum.samples import Row, read_rows
@@ -26,7 +27,7 @@ SOLUTIONS = [candidate.text for candidate in GROUP.candidates]
 HALVED = ScoreMap(method="isotonic", scores=(0.0, 1.0), probabilities=(0.0, 0.5))
 
 
-class Lengths:
+class Lengths(BaseEvaluator):
     """An evaluator that prefers long solutions and counts its calls."""
 
     name = "lengths"

@@ -5,8 +5,9 @@ import pytest
 from quorum.server.defaults import sample_size, score_timeout_s, solve_timeout_s, token_limit
 from quorum.server.routes.solve import SolveRequest
 from quorum.server.settings import ServeSettings
+from quorum.server.worker.process import DEFAULT_SAMPLING
 
-CHAT = {"temperature": 0.7, "top_p": 0.8, "n": 32, "max_tokens": 2048, "reasons": False}
+CHAT = DEFAULT_SAMPLING | {"temperature": 0.7, "top_p": 0.8, "n": 32, "max_tokens": 2048, "reasons": False}
 REMOTE = {**CHAT, "max_tokens": None}
 REASONING = {**REMOTE, "reasons": True}
 
@@ -58,7 +59,7 @@ def test_the_time_limit_fits_the_work() -> None:
     assert solve_timeout_s(ServeSettings(), REMOTE, max_tokens=8192) == 60
     assert solve_timeout_s(ServeSettings(), REASONING, max_tokens=30_000) == 3000
     assert solve_timeout_s(ServeSettings(timeout_s=5), REASONING, max_tokens=30_000) == 5
-    assert [score_timeout_s(ServeSettings(), size) for size in (1000, 64 * 200_000)] == [60, 3200]
+    assert [score_timeout_s(ServeSettings(), CHAT, size) for size in (1000, 64 * 200_000)] == [60, 3200]
 
 
 @pytest.mark.parametrize(

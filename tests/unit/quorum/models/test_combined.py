@@ -6,6 +6,7 @@ import pytest
 
 from quorum.errors import Unavailable
 from quorum.models import Completion, Request, Sampler, SamplingParams
+from quorum.models.base_sampler import BaseSampler
 from quorum.models.mixed_sampler import MixedSampler
 from quorum.models.scripted import ScriptedEngine
 
@@ -13,7 +14,7 @@ PARAMS = SamplingParams()
 REQUESTS = [Request("a", (10, 11, 12)), Request("b", (20, 21), samples=(1, 4)), Request("c", (30,), samples=(1,))]
 
 
-class Down:
+class Down(BaseSampler):
     name = "down"
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:

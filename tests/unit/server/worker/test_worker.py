@@ -14,9 +14,10 @@ from quorum.server.routes.solve import SolveRequest
 from quorum.server.settings import ServeSettings
 from quorum.server.worker import Models
 from quorum.server.worker.main import Sender, Worker
+from quorum.server.worker.process import DEFAULT_SAMPLING
 from tests.processes import HANGS_S
 
-SAMPLING = {"temperature": 0.6, "top_p": 0.95, "max_tokens": 16, "n": 4, "reasons": False}
+SAMPLING = DEFAULT_SAMPLING | {"temperature": 0.6, "top_p": 0.95, "max_tokens": 16, "n": 4, "reasons": False}
 
 
 class Recorder(Sender):
