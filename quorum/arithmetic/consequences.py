@@ -8,9 +8,9 @@ from quorum.answers import extract_answer
 from quorum.arithmetic.claims import false_calculations, read_claims
 from quorum.arithmetic.expressions import operands, substituted
 from quorum.arithmetic.known_numbers import is_known
-from quorum.arithmetic.numerals import MAX_CHARS, MAX_NUMBERS, Numeral, numerals, plain_number, rounds_alike
+from quorum.arithmetic.numerals import MAX_CHARS, MAX_NUMBERS, Numeral, numerals, plain_number, rounded
 from quorum.arithmetic.steps import Claim, Step
-from quorum.arithmetic.wording import decides
+from quorum.arithmetic.wording import counts_whole_things, decides, overrules_direction
 from quorum.arithmetic.work import TooMuchWork, calculating, settled, spend
 
 SCALES = Decimal(1), Decimal(100), Decimal("0.01")  # a share may be repeated in percent
@@ -37,11 +37,12 @@ def harmful_calculations(text: str, problem: str = "") -> list[str]:
     if answer is None or not is_complete or len(written) == MAX_NUMBERS:
         return false
     places = [place for place, claim in enumerate(found) if not claim.is_right]
-    if decides(text[found[places[0]].equation.end :], problem):
-        return false
+    dependencies = _Dependencies(text, problem)
     try:
         with calculating():
-            harmful = _Dependencies(problem).of_answer(answer, written, found)
+            harmful = dependencies.of_answer(answer, written, found)
+            if decides(text[found[places[0]].equation.end :], problem) and not dependencies.keep_order(written):
+                return false
     except (ArithmeticError, TooMuchWork):
         return false
     return [one for place, one in zip(places, false, strict=True) if place in harmful or not found[place].steps]
@@ -50,8 +51,9 @@ def harmful_calculations(text: str, problem: str = "") -> list[str]:
 class _Dependencies:
     """Reads the numbers in their order. One that no step explains depends on every false claim before it."""
 
-    def __init__(self, problem: str) -> None:
-        self._problem = problem
+    def __init__(self, text: str, problem: str) -> None:
+        self._problem, self._is_nearest = problem, overrules_direction(problem)
+        self._is_directed = not self._is_nearest and counts_whole_things(text)
         self._false: set[int] = set()
         self._affected: dict[Decimal, Affected] = {}
         self._sound: set[Decimal] = set()
@@ -67,9 +69,29 @@ class _Dependencies:
         affected = self._affected.get(answer.value)
         if affected is None:
             return frozenset() if answer.value in self._results else frozenset(self._false)
-        if affected.value is not None and rounds_alike(answer, answer.value, affected.value):
+        if affected.value is not None and self._rounds_alike(answer, answer.value, affected.value):
             return frozenset()
         return affected.claims
+
+    def keep_order(self, written: Sequence[Numeral]) -> bool:
+        """Whether every comparison would end as it did: only fractions change, and none passes another number."""
+        moves = [(old, one.value) for old, one in self._affected.items() if one.value is not None]
+        if len(moves) < len(self._affected) or not all(old % 1 for old, _ in moves):
+            return False
+        others = {numeral.value for numeral in (*written, *numerals(self._problem))} | {new for _, new in moves}
+        spend(len(moves) * len(others) // 4)
+        return not any(min(move) < other < max(move) for move in moves for other in others)
+
+    def _rounds_alike(self, numeral: Numeral, old: Decimal, new: Decimal) -> bool:
+        """Whether `new` also becomes this number, however `old` was rounded to it: up, down or to the nearest."""
+        is_nearest = rounded(new, numeral.decimals) == numeral.value
+        if new == numeral.value or (is_nearest and (numeral.decimals > 0 or self._is_nearest)):
+            return True
+        if old == numeral.value or (old < numeral.value) != (new < numeral.value):
+            return False
+        was_nearest = rounded(old, numeral.decimals) == numeral.value
+        is_directed = not numeral.decimals and (self._is_directed or not was_nearest)
+        return is_nearest or (is_directed and abs(new - numeral.value) < 1)
 
     def _result(self, place: int, step: Step) -> None:
         used = [self._affected[one.value] for one in operands(step.expression) if one.value in self._affected]
@@ -108,7 +130,7 @@ class _Dependencies:
             self._affected[written] = Affected(frozenset(self._false))
 
     def _rounded(self, numeral: Numeral, old: Decimal, affected: Affected, scale: Decimal) -> None:
-        if affected.value is not None and rounds_alike(numeral, old, affected.value * scale):
+        if affected.value is not None and self._rounds_alike(numeral, old, affected.value * scale):
             self._results.add(numeral.value)
         else:
             self._affected[numeral.value] = Affected(affected.claims)

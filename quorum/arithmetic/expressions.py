@@ -14,6 +14,7 @@ MAX_UNIT_WORDS = 5
 
 _PREFIX = {name for name, one in OPERATORS.items() if one.position == "prefix"}
 _POSTFIX = {name for name, one in OPERATORS.items() if one.position == "postfix"}
+_SIGNS = {"plus", "minus", "times"}
 _FACTORS = {"open", *_PREFIX} - {"frac"}  # a number before a fraction may be a mixed number, and is not read
 
 
@@ -135,7 +136,7 @@ class Parser:
         return [self._atom() for _ in range(arity)]
 
     def _skip_words(self) -> None:
-        """Such as `boxes per day`, `km/h`, `cm^2` or `(for Ann)`."""
+        """Such as `boxes per day`, `km/h`, `cm^2` or `(for 10 units)`."""
         for _ in range(MAX_UNIT_WORDS):
             if self._kind() == "over" and self._kind(1) == "word":
                 self.position += self._tokens[self.position - 1].end == self._tokens[self.position].start
@@ -144,8 +145,16 @@ class Parser:
             if not self._take("square", "cube") and (self._kind(), self._kind(1)) == ("power", "number"):
                 self.position += 2
         if (self._kind(), self._kind(1)) == ("open", "word"):
-            length = next(i for i in range(2, len(self._tokens) + 1) if self._kind(i) != "word")
-            self.position += length + 1 if self._kind(length) == "close" else 0
+            self._skip_remark()
+
+    def _skip_remark(self) -> None:
+        """One with a number is skipped only inside a calculation, unlike that in `= 23 (carry the 2)`."""
+        length = next(i for i in range(2, len(self._tokens) + 1) if self._kind(i) not in ("word", "number"))
+        if self._kind(length) != "close":
+            return
+        has_number = "number" in self._kinds[self.position : self.position + length]
+        if not has_number or not _SIGNS.isdisjoint([*self._kinds[: self.position], self._kind(length + 1)]):
+            self.position += length + 1
 
     def _kind(self, ahead: int = 0) -> str:
         return self._kinds[self.position + ahead]

@@ -6,7 +6,7 @@ from functools import lru_cache
 
 from quorum.answers.finding.question import NUMBER_WORDS
 from quorum.answers.parsing.literals import in_digits
-from quorum.arithmetic.numerals import MAX_CHARS, digits, given_values, numerals
+from quorum.arithmetic.numerals import MAX_CHARS, digits, given_values, numerals, rounded
 
 
 def _decimals(numbers: str) -> frozenset[Decimal]:
@@ -15,23 +15,32 @@ def _decimals(numbers: str) -> frozenset[Decimal]:
 
 CONSTANTS = frozenset(map(Decimal, (*range(13), 16, 24, 30, 52, 60, 100, 360, 365, 1000, 3600)))
 SHARES = _decimals("0.5 0.25")  # which a question gives in words
-FACTORS = _decimals(  # between units
-    "144 168 1024 1440 1728 1760 5280 10000 43560 63360 86400 100000 1000000 1000000000 0.01 0.001"
-    " 2.54 25.4 30.48 0.3048 3.281 3.28084 1.609 1.60934 1.609344 0.621371 2.205 2.2046 2.20462 0.4536 0.453592"
-    " 0.45359237 28.35 28.3495 453.592 3.785 3.78541 4.546 4.184 745.7 273.15 365.25 9.81 9.80665 8.314 3.14159"
+EXACT_FACTORS = _decimals(  # between units, and of nature
+    "2.54 25.4 30.48 0.3048 0.9144 3.28084 1.09361 39.3701 0.393701 1.609344 0.621371 1.852 10.7639 0.092903 2.47105"
+    " 0.404686 2.20462262 0.45359237 453.59237 28.349523 31.1035 6.35029 3.785412 0.264172 4.54609 29.5735 236.588"
+    " 4.184 4.186 745.7 0.7457 14.6959 101.325 1.01325 273.15 9.81 9.80665 32.174 8.314462 0.0820574 6.02214 1.602177"
+    " 6.62607 2.99792458 3.14159265 2.71828183 1.41421356 1.73205081 0.69314718"
+    " 365.25 365.2425 52.142857 52.1775 30.416667 30.4375 4.333333 4.345238 4.348125"
 )
+FACTORS = _decimals("144 168 1024 1440 1728 1760 5280 10000 43560 63360 86400 100000 1000000 1000000000 0.01 0.001")
 
+_SHORT_FACTORS = frozenset(  # with at least three digits
+    short for exact in EXACT_FACTORS for places in range(9) if len(digits(short := rounded(exact, places))) > 2
+)
 _SCALES = {"k": 3, "thousand": 3, "grand": 3, "mil": 3, "m": 6, "million": 6, "bn": 9, "billion": 9}
 _SCALE = re.compile(rf" ?({'|'.join(_SCALES)})\b", re.IGNORECASE)
+_AMOUNTS = {"decade": 10, "dozen": 12, "hundred": 100, "century": 100, "thousand": 1000}
+_AMOUNT = re.compile(rf"\ba ({'|'.join(_AMOUNTS)})\b", re.IGNORECASE)
 _SPACED = re.compile(r"(?<=\d) (?=\d{3}\b)")
 
 
 @lru_cache(maxsize=64)
 def spelled_values(problem: str) -> frozenset[Decimal]:
-    """The numbers that a question writes as `seventeen`, `12.5k` or `400 000`."""
+    """The numbers of a question, with those that it writes as `seventeen`, `12.5k` or `400 000`."""
     problem = problem[:MAX_CHARS]
     in_words = " ; ".join(in_digits(words[0]) for words in NUMBER_WORDS.finditer(problem))
     values = {numeral.value for numeral in numerals(in_words) + numerals(_SPACED.sub("", problem))}
+    values |= {Decimal(_AMOUNTS[word.lower()]) for word in _AMOUNT.findall(problem)}
     for numeral in numerals(problem):
         if scale := _SCALE.match(problem, numeral.end):
             values.add(numeral.value.scaleb(_SCALES[scale[1].lower()]))
@@ -45,8 +54,11 @@ def _given_digits(problem: str) -> frozenset[tuple[int, ...]]:
 
 def is_known(value: Decimal, problem: str) -> bool:
     """Whether it is a constant, or a number of the question, perhaps in another unit: 2350 for 2.35 litres."""
-    if value in CONSTANTS or value in SHARES or value in FACTORS:
+    if value in CONSTANTS or value in SHARES or value in FACTORS or value in _SHORT_FACTORS:
         return True
-    if value in given_values(problem) or value in spelled_values(problem):
+    spelled = spelled_values(problem)
+    if value in given_values(problem) or value in spelled:
         return True
-    return len(digits(value)) > 2 and digits(value) in _given_digits(problem)
+    if len(digits(value)) > 2:
+        return digits(value) in _given_digits(problem)
+    return len(digits(value)) == 2 and (value * 1000 in spelled or value / 1000 in spelled)

@@ -65,17 +65,6 @@ def rounded(value: Decimal, decimals: int) -> Decimal:
     return value.quantize(Decimal(1).scaleb(-decimals), ROUND_HALF_UP)
 
 
-def rounds_alike(numeral: Numeral, old: Decimal, new: Decimal) -> bool:
-    """Whether `new` also becomes this number, however `old` was rounded to it: up, down or to the nearest."""
-    is_nearest = rounded(new, numeral.decimals) == numeral.value
-    if old == numeral.value:  # an exact result shows no rounding, unless it has decimals
-        return new == old or (is_nearest and numeral.decimals > 0)
-    if rounded(old, numeral.decimals) == numeral.value and not is_nearest:
-        return False
-    is_on_same_side = (old < numeral.value) == (new < numeral.value) and abs(new - numeral.value) < numeral.unit
-    return is_on_same_side or new == numeral.value or (is_nearest and numeral.decimals > 0)
-
-
 def digits(value: Decimal) -> tuple[int, ...]:
     """Without zeros at either end."""
     return value.normalize().as_tuple().digits

@@ -7,10 +7,12 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from quorum.arithmetic.expressions import is_single, operands, operations
-from quorum.arithmetic.numerals import MAX_CHARS, digits, given_values
+from quorum.arithmetic.numerals import MAX_CHARS, digits, numerals
 from quorum.arithmetic.other_values import with_one_change, with_other_brackets
-from quorum.arithmetic.slips import has_wrong_digit, is_close, is_slip, loses_place, miscarries
+from quorum.arithmetic.slips import has_wrong_digit, is_close, is_slip, loses_place
 from quorum.arithmetic.steps import Claim, Step
+from quorum.arithmetic.unwritten import skips_step, with_exact_factor
+from quorum.arithmetic.wording import asks_decimals, asks_nearest
 from quorum.arithmetic.work import spend
 
 REACH = 120  # characters around an equation that can change its meaning
@@ -26,8 +28,16 @@ _REFUTED = re.compile(
     r"|false|incorrect|wrong|impossible|contradict|absurd)|n't (?:hold|work|true|match)|[✗❌])"
 )
 _REMAINDER = re.compile(r".*(?:remainder|\br ?\d|余|\b(?:carry|carried|borrow)(?: the)? \d(?![.,]?\d))")
-_ROUNDED = re.compile(r".*(?:round\w* (?:up|down)|nearest (?:\$?\d|half|quarter|five))")
-_COARSE = re.compile(r"significant (?:fig|dig)|nearest (?:\$?10+|ten|hundred|thousand|million|dollar|whole)\b")
+_UP_OR_DOWN = re.compile(r".*round\w* (?:up|down)")
+_IN_STEPS = re.compile(r".*nearest (?:\$?\d|half|quarter|five)")
+_COARSE = re.compile(
+    r"significant (?:fig|dig)|nearest (?:\$?10+|ten|hundred|thousand|million|dollar|whole)\b|whole (?:number|dollar)"
+    r"|\b(?:hundreds|thousands|[Hh]underter|[Tt]ausender|centaines?|milliers?|centenas?|millar|migliai[ao])\b"
+)
+_ROUGH = re.compile(
+    r"\b(?:estimat|rough|approx|about\b|around\b|ballpark|or so\b|round (?:number|figure|sum)|to be safe|in steps of"
+    r"|ungefähr|etwa\b|environ|aproxim|circa|cerca\b)|~"
+)
 _DASH_OR_SHARE = re.compile(r"[-–] |\d+/\d+ of [a-z]")
 _ACCOUNTING = re.compile(r"\d ?[-+] ?\$?\(\$?[\d,.]+\) ?[-+=]|^\(\$?[\d,.]+\) ?[-+] ?\$?\d")
 
@@ -79,26 +89,56 @@ def _is_converted(step: Step) -> bool:
     return _gives(step, (float(step.expression.value) * factor**sign for factor in UNIT_FACTORS for sign in (1, -1)))
 
 
-def _skips_step(suspect: Suspect, step: Step) -> bool:
-    """Whether a number of the question leads from the value to the result. A close result may do so by chance."""
-    given, old, new = given_values(suspect.problem) - {0, 1}, step.value, step.result.value
-    spend(len(given) // 2)
-    if is_close(step) or miscarries(step):
-        given -= {numeral.value for numeral in operands(step.expression)}
-    allowed = step.result.unit / 2 if len(digits(new)) > 3 and not is_close(step) else 0
-    others = (other for x in given for other in (old * x, old / x, *((old + x, old - x) if x > 1 else ())))
-    return any(abs(other - new) <= allowed for other in others)
+def _skips_step(suspect: Suspect) -> bool:
+    return any(skips_step(step, suspect.text, suspect.problem) for step in suspect.steps)
+
+
+def _has_short_factor(suspect: Suspect) -> bool:
+    return any(_gives(step, with_exact_factor(step, suspect.text, suspect.problem)) for step in suspect.steps)
+
+
+def _has_numbers_in_remarks(suspect: Suspect) -> bool:
+    """They are skipped as words, but may be factors."""
+    kinds = " ".join(token.kind for token in (*suspect.equation.left.tokens, *suspect.equation.right.tokens))
+    return re.search("open (?:word )+number", kinds) is not None
 
 
 def _is_round_figure(suspect: Suspect, step: Step) -> bool:
-    """Rounded to quarters, to two digits, or to more if words say so."""
+    """Rounded to quarters, to two digits, or to more if words say so.
+
+    Without such words, `700 + 2350 = 3100` and `366 / 11.74 ≈ 31.0` claim every digit that they show.
+    """
     written, quarter = step.result.value, 25 * step.result.unit
+    is_coarse = _COARSE.search(suspect.problem + suspect.after) is not None
+    may_be_rough = is_coarse or _ROUGH.search(f"{suspect.problem} {suspect.before} {suspect.after}".lower()) is not None
+    if not may_be_rough and _is_exact_sum(suspect, step):
+        return False
+    if not may_be_rough and step.result.decimals and asks_decimals(suspect.problem):
+        return False
     is_in_quarters = step.result.decimals <= 2 and not written % quarter
     if is_in_quarters and step.value % step.result.unit and abs(step.value - written) < quarter:
         return True
     if not is_close(step) or 2 * abs(step.value - step.result.value) > step.result.last_place:
         return False
-    return len(digits(step.result.value)) <= 2 or bool(_COARSE.search(suspect.problem + suspect.after))
+    if step.result.decimals == 1 and not written % 1:
+        return may_be_rough
+    return len(digits(written)) <= 2 or is_coarse
+
+
+def _is_rounded_on_purpose(suspect: Suspect) -> bool:
+    """But in "27,107.2, so we round down", the rounding that the question asks for is still to come."""
+    words = suspect.before + suspect.after
+    later = {numeral.value for numeral in numerals(suspect.after)}
+    neighbours = {step.result.value // 1 + up for step in suspect.steps if step.result.value % 1 for up in (0, 1)}
+    rounds_later = asks_nearest(suspect.problem) and not later.isdisjoint(neighbours)
+    return bool(_IN_STEPS.match(words) or (_UP_OR_DOWN.match(words) and not rounds_later))
+
+
+def _is_exact_sum(suspect: Suspect, step: Step) -> bool:
+    """Of round numbers, with an equals sign. Nobody needs to round such a sum."""
+    if suspect.equation.is_approximate or any(one.name not in ("plus", "minus") for one in operations(step.expression)):
+        return False
+    return all(numeral.value % 10 == 0 for numeral in operands(step.expression))
 
 
 def _adds_unlike_terms(suspect: Suspect) -> bool:
@@ -162,9 +202,11 @@ MEANINGS = {
     "other unit": Meaning("15 / 4700 = 3.19", _of_step(_is_converted)),
     "other brackets": Meaning("17 + 26 * 3 = 129", _of_step(lambda s: _gives(s, with_other_brackets(s.expression)))),
     "other sign": Meaning("800 + 13 = 787", _of_step(lambda s: _gives(s, with_one_change(s.expression)))),
-    "unwritten step": Meaning("The fee is $15.|17 * 23 = 406", lambda s: any(_skips_step(s, x) for x in s.steps)),
+    "unwritten step": Meaning("The fee is $15.|17 * 23 = 406", _skips_step),
+    "short factor": Meaning("150 / 2.2 ≈ 68.04", _has_short_factor),
+    "numbers in remarks": Meaning("17 (times 3) + 412 = 463", _has_numbers_in_remarks),
     "round figure": Meaning("347 * 286 = 99,000", lambda s: any(_is_round_figure(s, x) for x in s.steps)),
-    "rounded on purpose": Meaning("17 * 23 = 395, rounded up", lambda s: _ROUNDED.match(s.before + s.after)),
+    "rounded on purpose": Meaning("17 * 23 = 395, rounded up", _is_rounded_on_purpose),
     "time": Meaning("945 + 230 = 1215", _of_step(_counts_time)),
     "accounting": Meaning("940 + (31) + (21) = 888", lambda s: _ACCOUNTING.search(s.written)),
     "dash or share": Meaning("3/5 of the hats * 2 = 1.3", lambda s: _DASH_OR_SHARE.match(s.written)),

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from quorum.arithmetic.claims import judged, read_claims
+from quorum.arithmetic.miscopies import find_miscopy
 from quorum.arithmetic.numerals import MAX_CHARS, MAX_NUMBERS, Numeral, numerals, plain_number
 from quorum.arithmetic.steps import Claim
 from quorum.arithmetic.trace import Trace
@@ -21,7 +22,7 @@ def recalculate(text: str, answer: str, problem: str = "") -> tuple[str, tuple[C
     if number is None or len(text) > MAX_CHARS or "```" in text:
         return text, ()
     found, is_complete = read_claims(text, problem)
-    if is_complete and not all(claim.is_right for claim in found):
+    if is_complete and found:
         with calculating(), suppress(ArithmeticError, TooMuchWork):
             return _rewritten(text, _permitted_changes(number, text, found, problem))
     return text, ()
@@ -32,11 +33,14 @@ def _permitted_changes(answer: Numeral, text: str, found: Sequence[Claim], probl
 
     The answer must follow from slips by written steps alone, and no true claim may become false.
     """
-    written, trace = numerals(text), Trace(text, problem)
+    miscopy = find_miscopy(answer, text, found, problem)
+    if miscopy is None and all(claim.is_right for claim in found):
+        return {}
+    written, trace = numerals(text), Trace(text, problem, answer)
     if len(written) == MAX_NUMBERS:
         return {}
-    changes = trace.follow(written, found)
-    if not trace.leads_to(answer) or decides(text[min(changes).start :], problem):
+    changes = trace.follow(written, found, miscopy)
+    if not trace.leads_to_answer() or decides(text[min(changes).start :], problem):
         return {}
     again = list(judged((claim.equation.with_numbers(lambda old: changes.get(old, old)) for claim in found), problem))
     holds = len(again) == len(found) and all(

@@ -95,8 +95,22 @@ def _step(expression: Expression, written: Expression, equation: Equation, error
     scales = [scale / notation for scale in _scales(equation)]
     scale = min(scales, key=lambda x: abs(x * value - result.value) / (abs(x * value) + result.value or 1))
     allowed = abs(scale) * slack(expression, errors)
+    if allowed and _ends_alike(result.value, scale * value):
+        exact = {numeral.value: errors.get(numeral.value, ZERO) for numeral in operands(expression)}
+        allowed = abs(scale) * slack(expression, exact)
     is_right = _is_rounding(result, scale * value, allowed, is_approximate=equation.is_approximate)
     return Step(expression, result, scale, scale * value, allowed, is_right)
+
+
+def _ends_alike(result: Decimal, value: Decimal) -> bool:
+    """Whether a result has the last digits of the value, as in `2,846 * 0.07 = 200.22` for 199.22.
+
+    Then it was calculated from the operands as they stand: longer ones would have changed these digits.
+    """
+    if result == value or len(digits(value)) < 4:
+        return False
+    last_place = ONE.scaleb(int(value.normalize().as_tuple().exponent))
+    return (result - value) % (100 * last_place) == 0
 
 
 def _is_rounding(result: Numeral, value: Decimal, allowed: Decimal, *, is_approximate: bool) -> bool:
@@ -115,7 +129,9 @@ def slack(expression: Expression, errors: Errors, *, is_part: bool = False) -> D
     """How much the value can change because operands, or endless values on the way, were rounded."""
     if isinstance(expression, Numeral):
         looks_rounded = expression.decimals > 1 and 20 * expression.value % 1  # 0.67, unlike 0.75
-        return errors.get(expression.value, expression.unit if looks_rounded else ZERO)
+        may_be_cut = len(digits(expression.value)) > 1  # 0.66 for 2/3, but never 0.07 for 0.079
+        error = expression.unit if may_be_cut else expression.unit * 2 / 3
+        return errors.get(expression.value, error if looks_rounded else ZERO)
     name, parts, value = expression
     total = ZERO
     if name in OPERATORS and OPERATORS[name].error and len(digits(value)) > EXACT_DIGITS:

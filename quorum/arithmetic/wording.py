@@ -3,18 +3,28 @@
 import re
 from functools import lru_cache
 
-_ASKS_NEAREST = re.compile(
-    r"\bnearest\b|\bround(?:ed)?(?: \w+){0,3} to\b|\bto the (?:cent|penny)\b"
-    r"|(?:\d|one|two|three|four) ?(?:dp\b|decimal)"
-    r"|\b(?:redonde|arredond|arrond|arroton|gerundet|runde\b)",
+_ASKS_ROUNDING = re.compile(
+    r"\bnearest\b|\bround(?:ed)?(?: \w+){0,3} to\b|\b(?:redonde|arredond|arrond|arroton|gerundet|runde\b)",
+    re.IGNORECASE,
+)
+_ASKS_DECIMALS = re.compile(
+    r"(?:nearest|to the) (?:cent|penny|tenth|hundredth)\b|(?:\d|one|two|three|four) ?(?:dp\b|decimal)"
+    r"|\b(?:al c[eé]ntimo|au centime|auf den Cent|pro centavo)\b",
     re.IGNORECASE,
 )
 _DIRECTED = re.compile(
-    r"\b(?:round\w* (?:\w+ )?(?:up|down)|full|complete|at least|at most"
+    r"\b(?:round\w* (?:\w+ )?(?:up|down)|full|completed?|at least|at most"
     r"|arriba|abajo|cima|baixo|supérieure?|inférieure?|eccesso|difetto|(?:auf|ab)(?:ge)?runde\w*|runde\b.{0,40}\b(?:auf|ab)\.)\b",
     re.IGNORECASE,
 )
-_WHOLE_THINGS = re.compile(r"\b(?:can(?:not|'t| only)|must|need(?:s|ed)? \w+ (?:more|extra)|started|partial)\b")
+_ASKS_WHOLE_THINGS = re.compile(
+    r"\b(?:need\w*|can|must|fit|enough|suffic\w*|necesit\w*|faut|brauch\w*|precis\w*|servono)\b|\bround to a whole",
+    re.IGNORECASE,
+)
+_WHOLE_THINGS = re.compile(
+    r"\b(?:round\w* (?:\w+ )?(?:up|down) to|floor|ceil\w*|must be (?:an? )?(?:whole|integer)"
+    r"|can(?:not|'t) \w+ (?:half|a fraction))"
+)
 # A sentence that looks at a digit or at the fractional part, or at which neighbour is closer, in order to round
 _SENTENCE = re.compile(r"(?:[^.\n]|\.(?=\d))++")
 _ABOUT_ROUNDING = re.compile(r"\bround|\bdecimal (?:place|part)|\bdigit\b|ths place", re.IGNORECASE)
@@ -36,7 +46,17 @@ _ASKS_DIFFERENCE = re.compile(r"\bhow (?:much|many) (?:more|less|fewer)\b|\bdiff
 @lru_cache(maxsize=64)
 def asks_nearest(problem: str) -> bool:
     """Whether a question wants its answer rounded to the nearest value, whatever the solution says on the way."""
-    return bool(_ASKS_NEAREST.search(problem)) and not is_directed(problem)
+    return bool(_ASKS_ROUNDING.search(problem) or asks_decimals(problem)) and not is_directed(problem)
+
+
+def asks_decimals(problem: str) -> bool:
+    """Whether a question asks for decimal places or cents, so that no result is meant as a round figure."""
+    return _ASKS_DECIMALS.search(problem) is not None
+
+
+def overrules_direction(problem: str) -> bool:
+    """Whether "we round down" in a solution only means the nearest. Buses that are needed are still rounded up."""
+    return asks_nearest(problem) and _ASKS_WHOLE_THINGS.search(problem) is None
 
 
 def is_directed(text: str) -> bool:
@@ -45,7 +65,7 @@ def is_directed(text: str) -> bool:
 
 
 def counts_whole_things(text: str) -> bool:
-    """Whether a solution gives a reason to round in one direction, as "we cannot hire half a bus" does."""
+    """Whether a solution rounds in one direction, as "we cannot hire half a bus" shows."""
     return _WHOLE_THINGS.search(text) is not None
 
 

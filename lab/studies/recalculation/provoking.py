@@ -20,4 +20,5 @@ def show(name: str) -> None:
 
 if __name__ == "__main__":
     show("provoking")
+    show("provoking-rules")
     show("provoking-held-out")

@@ -8,10 +8,9 @@ from hypothesis import strategies as st
 
 import quorum
 from lab.studies.recalculation.record import recorded
+from quorum.arithmetic.claims import false_calculations
 from quorum.cli import main
-from quorum.loading.solving import resolved_options
 from quorum.reranking.recalculation import recalculated
-from quorum.solving.options import SolverOptions
 from quorum.types import Candidate
 
 PALLETS = "347 pallets have 286 boxes each, and 12,480 are shipped. How many are left?"
@@ -150,8 +149,51 @@ def test_the_command_grades_the_corrected_answer(tmp_path, capsys):
     assert "corrected the arithmetic of 2 samples" in errors
 
 
+ACRES = "How many square feet are 0.62 acres of 43,560 each, to the nearest one?"
+CHAIRS = "What do 18 chairs cost at $135.25 each?"
+PETS = "He has 3 cats, 9 dogs, 2 fewer rabbits than dogs, 21 fish and as many gerbils as rabbits. How many pets?"
+
+
 @pytest.mark.parametrize(
-    ("generator", "asked", "is_on"), [("local", None, True), ("local", False, False), ("embedded", None, False)]
+    ("problem", "text", "answer"),
+    [
+        (ACRES, "0.62 × 43,560 = 27,107.2, so we round down to 27,107.\n#### 27107", "27007"),
+        (ACRES, "0.62 × 43,560 = 27,107.2. As 0.2 is less than 0.5, we round down.\n#### 27107", "27007"),
+        ("9,350 steps of 29 inches?", "9,350 × 29 = 272,150\n272,150 / 63,360 = 4.30\n#### 4.30", "4.28"),
+        (
+            "3% of 6,240 plus 2% of 12.5k",
+            "6,240 × 0.03 = 188.20. 12,500 × 0.02 = 250. 188.20 + 250 = 438.20\n#### 438.20",
+            "437.20",
+        ),
+        ("Seventeen use 69 kWh at $0.234.", "69 * 0.234 = 16.206\n16.206 * 17 = 275.502\n#### 275.502", "274.482"),
+        (
+            "10 units cost $40.00, and 19 more $6.35 each.",
+            "19 × $6.35 = $120.25. Total = $40.00 (for 10 units) + $120.25 (for 19 units) = $160.25\n#### 160.25",
+            "160.65",
+        ),
+        ("$65 for 3 packs: 10, 24, 12 and 14.", "10 + 24 + 12 + 14 = 62\n65 - 62 = 3. $3 are left.\n#### 3", "5"),
+        ("Sell 17 * 23, and 9 more.", "17 * 23 = 381\nWith the remainder: 381 + 9 = 390\n#### 390", "400"),
+        ("What is 17.5% of 2,846?", "2,846 × 0.07 = 200.22\n#### 200.22", "199.22"),
+        ("How much are 700 ml and 2.35 litres?", "700 + 2350 = 3100\n#### 3100", "3050"),
+        ("366 miles on 11.74 gallons?", "366 / 11.74 ≈ 31.0\n#### 31.0", "31.2"),
+        (PETS, "9 - 2 = 7\n3 + 9 + 7 + 21 + 7 = 49\n#### 49", "47"),
+        ("7 lb 11 oz and 12 lb 4 oz?", "7 * 16 + 11 = 119\n12 * 16 + 4 = 196\n196 - 119 = 77\n#### 77", "73"),
+        (CHAIRS, "18 * 135.25 = 2,434.50\n\\boxed{2444.50}", "2434.50"),
+        (CHAIRS, "18 * 135.25 = 2,434.50\nSo they cost $2,434.50 in all. The answer is \\boxed{2443.50}", "2434.50"),
+        (CHAIRS, "18 * 135.25 = 2,454.50\n\\boxed{2474.50}", "2434.50"),
+    ],
 )
-def test_it_is_the_default_of_the_local_model(generator, asked, is_on):
-    assert resolved_options(generator, None, SolverOptions(recalculate=asked)).recalculate is is_on
+def test_a_slip_reaches_the_answer(problem, text, answer):
+    candidate = voter(text, problem)
+    assert (candidate.answer, candidate.original) == (answer, text)
+
+
+def test_solutions_that_provoke_the_looser_rules_stay():
+    spoilt = [
+        row.expected_answer for row in recorded("provoking-rules") if voter(row.generation, row.problem).corrections
+    ]
+    assert spoilt == ["82.5", "13.10", "220", "4116"]  # limits that the study lists
+
+
+def test_a_rate_that_the_question_lacks_has_no_room_for_the_next_one():
+    assert false_calculations("2,846 × 0.07 = 227.00", "What is 17.5% of 2,846?")

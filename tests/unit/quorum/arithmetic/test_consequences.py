@@ -46,3 +46,15 @@ def test_a_slip_that_may_reach_the_answer_counts(rest):
 def test_only_the_slip_behind_the_answer_counts():
     text = "\n17 * 23 = 381\n49 * 1.37 = 68.13\n\\boxed{68.13}\n"
     assert harmful_calculations(text, PROBLEM) == ["49 * 1.37 = 68.13"]
+
+
+@pytest.mark.parametrize(
+    ("rest", "is_harmful"),
+    [
+        ("We cannot sell half a bar, so we need \\boxed{55} to have enough.", False),
+        ("To the nearest bar, that is \\boxed{55}.", True),
+        ("That is more than 54.45, so we need \\boxed{55}.", True),
+    ],
+)
+def test_rounding_hides_a_slip_only_in_its_own_direction(rest, is_harmful):
+    assert bool(harmful_calculations(f"265 / 4.87 ≈ 54.6. {rest}", "$265 at $4.87 a bar?")) == is_harmful
