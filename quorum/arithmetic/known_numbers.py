@@ -6,7 +6,7 @@ from functools import lru_cache
 
 from quorum.answers.finding.question import NUMBER_WORDS
 from quorum.answers.parsing.literals import in_digits
-from quorum.arithmetic.numerals import MAX_CHARS, digits, given_values, numerals, rounded
+from quorum.arithmetic.numerals import MAX_CHARS, digits, given_values, numerals
 
 
 def _decimals(numbers: str) -> frozenset[Decimal]:
@@ -24,9 +24,7 @@ EXACT_FACTORS = _decimals(  # between units, and of nature
 )
 FACTORS = _decimals("144 168 1024 1440 1728 1760 5280 10000 43560 63360 86400 100000 1000000 1000000000 0.01 0.001")
 
-_SHORT_FACTORS = frozenset(  # with at least three digits
-    short for exact in EXACT_FACTORS for places in range(9) if len(digits(short := rounded(exact, places))) > 2
-)
+_SHORT_FACTORS = frozenset(Decimal(f"{exact:.{length}g}") for exact in EXACT_FACTORS for length in range(3, 10))
 _SCALES = {"k": 3, "thousand": 3, "grand": 3, "mil": 3, "m": 6, "million": 6, "bn": 9, "billion": 9}
 _SCALE = re.compile(rf" ?({'|'.join(_SCALES)})\b", re.IGNORECASE)
 _AMOUNTS = {"decade": 10, "dozen": 12, "hundred": 100, "century": 100, "thousand": 1000}
