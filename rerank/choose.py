@@ -10,6 +10,7 @@ from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.clusters import SUM_DECIMALS, Cluster, is_scored, largest_clusters
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.recalculation import correction_note
+from quorum.reranking.rereading import unread_note, with_estimates
 from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.scoring_rules import ALL, PartialScores
 from quorum.reranking.selector import ConfidenceKind, Ranking, Selector
@@ -162,6 +163,8 @@ def _scored_and_ranked(
 ) -> tuple[CandidateSet, dict[int, float | None], Ranking, PartialScores | None]:
     """The candidates with their scores, the new scores, the ranking, and what a scoring rule asked for."""
     scorer = scorer or CachedScorer(None, samples.problem)
+    if isinstance(selector, StrategySelector) and _may_skip_corrected(selector, samples, scorer):
+        return _ranked_by_deciding_scores(selector, samples, scorer)
     if not (isinstance(selector, StrategySelector) and selector.scores_last and selector.needs.scores):
         scores = scorer.score_for(selector, samples)
         samples = samples.with_scores(scores)
@@ -175,6 +178,26 @@ def _scored_and_ranked(
         samples = samples.with_scores(dict.fromkeys(asked.scores))
         return samples, {}, selector.rank(samples), asked  # ranks nothing, instead of ranking by the prior
     return samples, dict(asked.scores), selector.rank_estimated(samples, asked), asked
+
+
+def _may_skip_corrected(selector: StrategySelector, samples: CandidateSet, scorer: CachedScorer) -> bool:
+    if selector.scores_last or not scorer.skips_corrected(selector.strategy):
+        return False
+    all_take_part = selector.strategy.among == "all" or len(samples.clusters) <= selector.k
+    return all_take_part and any(candidate.corrections for candidate in samples.candidates)
+
+
+def _ranked_by_deciding_scores(
+    selector: StrategySelector, samples: CandidateSet, scorer: CachedScorer
+) -> tuple[CandidateSet, dict[int, float | None], Ranking, None]:
+    groups = [cluster.candidates for cluster in samples.clusters]
+    scores = scorer.score_deciding(groups)
+    if scorer.error is not None:
+        return samples, {}, selector.rank(samples), None
+    samples = samples.with_scores(scores)
+    asked = with_estimates(groups, scores)
+    ranking = selector.rank_estimated(samples, asked)
+    return samples, scores, replace(ranking, explanation=unread_note(asked)), None
 
 
 def choose_given(samples: CandidateSet, options: SelectorOptions, evaluator: BaseEvaluator | None) -> Choice:

@@ -16,9 +16,10 @@ from quorum.models.protocols import Critique
 from quorum.models.score_checks import catching_failures, checked_scores, has_failed
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.clusters import only_ranked
+from quorum.reranking.rereading import Group, deciding_scores
 from quorum.reranking.scoring_rules import Call, PartialScores, replay_rule, score_by_rule
 from quorum.reranking.selector import Selector
-from quorum.reranking.strategies import Strategy
+from quorum.reranking.strategies import Strategy, plain_score
 from quorum.types import Candidate
 
 
@@ -62,6 +63,18 @@ class CachedScorer:
     def only_ranks(self, samples: CandidateSet) -> bool:
         """Whether the evaluator's scores only rank; without one, those that the candidates have."""
         return only_ranked(samples.clusters) if self._evaluator is None else self._evaluator.only_ranks
+
+    def skips_corrected(self, strategy: Strategy) -> bool:
+        """Whether corrected samples are scored only if that can change the answer; see `rereading.py`."""
+        sums_scores = strategy.rank_by == "sum" and strategy.weight is plain_score and strategy.among != "best"
+        return sums_scores and self._evaluator is not None and self._evaluator.rereads_corrections
+
+    def score_deciding(self, groups: Sequence[Group]) -> dict[int, float | None]:
+        """The scores that tell which group has the largest sum, and those that are known anyway."""
+        self.error = None
+        candidates = (candidate for group in groups for candidate in group)
+        known = {c.sample: self._scores[c.generation] for c in candidates if c.generation in self._scores}
+        return deciding_scores(groups, self.score, known)
 
     def score_for(self, selector: Selector, samples: CandidateSet) -> dict[int, float | None]:
         """The scores that a selector asks for. An evaluator that compares solutions is asked only if it must be."""

@@ -1,16 +1,14 @@
 """Count the samples of one problem as they arrive, for a stopping rule."""
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 
 from quorum.answers.policy import Policy
 from quorum.reranking.candidates import answer_labels
 from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.stopping.monitor import StoppingMonitor
-from quorum.solving.events import (
-    Event,
-    RaceStanding,
-    SampleScored,
-)
+from quorum.reranking.stopping.race import MIN_AGREEING, AgreementRace
+from quorum.solving.events import Event, RaceStanding, SampleScored
 from quorum.types import Candidate
 
 
@@ -42,18 +40,47 @@ class OnlineVote:
         self.scores: dict[int, float | None] = {}
 
     def add(self, candidates: list[Candidate]) -> Iterator[Event]:
-        answered = [candidate for candidate in candidates if candidate.answer is not None]
-        scores = self._scorer.score(answered) if self._scorer is not None and answered else {}
-        self.scores |= scores
-        yield from (SampleScored(sample, score) for sample, score in scores.items())
+        race, scorer = self.monitor.race, self._scorer
+        skips_corrected = (
+            isinstance(race, AgreementRace) and scorer is not None and scorer.skips_corrected(self.monitor.strategy)
+        )
+        wanted = [c for c in candidates if c.answer is not None and not (skips_corrected and c.corrections)]
+        scores = scorer.score(wanted) if scorer is not None and wanted else {}
+        yield from self._keep(scores)
+
         self._counted += candidates
         labels = answer_labels(self._question, self._counted, self._policy)
         for candidate, label in zip(candidates, labels[-len(candidates) :], strict=True):
             sample = candidate.sample
             # The score of a reply without an answer does not tell that it has failed.
-            is_unchecked = candidate.is_literal and self.monitor.race is not None
+            is_unchecked = candidate.is_literal and race is not None
             self.monitor.add(sample, label, scores.get(sample), pending=sample not in scores or is_unchecked)
             self.samples.add(sample)
-        if (race := self.monitor.race) is not None:
+
+        if skips_corrected:
+            yield from self._score_corrected(labels)
+        if race is not None:
             answer = None if race.leader is None else self._counted[labels.index(race.leader)].answer
             yield RaceStanding(answer, race.lead, race.needed)
+
+    def _score_corrected(self, labels: Sequence[int | None]) -> Iterator[Event]:
+        """Score the corrected samples that decide whether the race ends. None does until two samples agree."""
+        race, scorer = self.monitor.race, self._scorer
+        assert isinstance(race, AgreementRace)
+        assert scorer is not None
+        groups = defaultdict[int, list[Candidate]](list)
+        for candidate, label in zip(self._counted, labels, strict=True):
+            if label is not None:
+                groups[label].append(candidate)
+        if max(map(len, groups.values()), default=0) < MIN_AGREEING:
+            return
+        scores = scorer.score_deciding(list(groups.values()))
+        for label, group in groups.items():
+            late = {c.sample: scores[c.sample] for c in group if c.sample in scores and c.sample not in self.scores}
+            race.add_weight(label, sum(map(self.monitor.strategy.vote, late.values())))
+            yield from self._keep(late)
+
+    def _keep(self, scores: Mapping[int, float | None]) -> Iterator[Event]:
+        self.scores |= scores
+        for sample, score in scores.items():
+            yield SampleScored(sample, score)

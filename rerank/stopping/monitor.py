@@ -39,6 +39,7 @@ class StoppingMonitor:
         order, k, top_n: see `quorum.reranking.strategies.choose`.
 
     Attributes:
+        strategy: that the rule follows.
         race: the standings to show, if the rule has any.
     """
 
@@ -57,7 +58,7 @@ class StoppingMonitor:
         top_n: int = DEFAULT_TOP_N,
     ) -> None:
         self._criterion, self._ends_when_decided = criterion, ends_when_decided
-        self._strategy, self._budget, self._k, self._top_n = STRATEGIES[strategy], budget, k, top_n
+        self.strategy, self._budget, self._k, self._top_n = STRATEGIES[strategy], budget, k, top_n
         self._tally = Tally(scored=scored, order=order)
         self._rows: dict[int | None, int] = {None: 0}
 
@@ -73,7 +74,7 @@ class StoppingMonitor:
         """Add a sample; see `Tally.add`. A failed sample counts as one without an answer."""
         self._tally.add(sample, label, score, pending=pending and self._tally.scored)
         row = self._rows.setdefault(label, len(self._rows))
-        self._criterion.add(np.array([row]), np.array([self._strategy.vote(score)]))
+        self._criterion.add(np.array([row]), np.array([self.strategy.vote(score)]))
 
     @property
     def reason(self) -> Reason | None:
@@ -82,10 +83,10 @@ class StoppingMonitor:
         if remaining <= 0:
             return "budget"
         if self._ends_when_decided and is_decided(
-            tally, self._strategy, remaining=remaining, k=self._k, top_n=self._top_n
+            tally, self.strategy, remaining=remaining, k=self._k, top_n=self._top_n
         ):
             return "decided"
-        leader = self._rows[tally.leader(self._strategy)]
+        leader = self._rows[tally.leader(self.strategy)]
         return "settled" if self._criterion.is_settled(np.array([leader]))[0] else None
 
     def num_until_stop(self) -> int:
@@ -95,7 +96,7 @@ class StoppingMonitor:
         a score of 1. None of them is wasted. It is at least a sixteenth of the budget, to limit the number of rounds.
         """
         ahead, most = deepcopy(self), self._budget - self._tally.num_samples
-        label = self._tally.leader(self._strategy if self._strategy.rank_by == "sum" else STRATEGIES[VOTE])
+        label = self._tally.leader(self.strategy if self.strategy.rank_by == "sum" else STRATEGIES[VOTE])
         for number in range(1, most):
             ahead.add(ahead._tally.next_sample, 0 if label is None else label, 1.0 if self._tally.scored else None)
             if ahead.reason is not None:
@@ -109,14 +110,14 @@ class RaceMonitor(StoppingMonitor):
     race: Race
 
     def __init__(self, race: Race, slots: int, *, strategy: str, budget: int) -> None:
-        self.race, self._slots, self._strategy, self._budget = race, slots, STRATEGIES[strategy], budget
+        self.race, self._slots, self.strategy, self._budget = race, slots, STRATEGIES[strategy], budget
 
     @property
     def num_slots(self) -> int:
         return self._slots
 
     def add(self, sample: int, label: int | None, score: float | None, *, pending: bool = False) -> None:
-        self.race.add(label, self._strategy.vote(score), None if pending else score)
+        self.race.add(label, self.strategy.vote(score), None if pending else score)
 
     @property
     def reason(self) -> Reason | None:
