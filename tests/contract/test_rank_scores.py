@@ -138,6 +138,21 @@ def test_rerank_points_out_rewards_that_it_did_not_read(rewards, options, capsys
 
 
 @pytest.mark.slow
+def test_a_file_with_both_kinds_in_one_problem_is_refused_until_it_is_scored_again(reward_model, capsys):
+    scores = [{LOGIT: 20}, {SCORE: 0.0}, {LOGIT: 30}]
+    with open("in.jsonl", "w") as file:
+        for i, (text, score) in enumerate(zip(TEXTS, scores, strict=True)):
+            row = {"id": "a", "sample": i, "problem": QUESTION, "expected_answer": "7", "generation": text}
+            print(json.dumps(row | score), file=file)
+    for command in ("rerank", "report", "plan"):
+        assert main([command, "in.jsonl"]) == 2
+        assert 'sample 0 of problem "a" has a raw reward, and sample 1 a probability' in capsys.readouterr().err
+    assert run(f"rerank in.jsonl --evaluator {reward_model}")[0]["answer"] == "7"
+    run(f"score in.jsonl --evaluator {reward_model}", "scored.jsonl")
+    assert run("rerank scored.jsonl")[0]["answer"] == "7"
+
+
+@pytest.mark.slow
 def test_commands_keep_the_raw_reward(reward_model, capsys):
     write()
     rows = run(f"score in.jsonl --evaluator {reward_model}", "scored.jsonl")
@@ -198,6 +213,13 @@ def test_routes(generator, reward_model):
             same = quorum.rerank(TEXTS, {LOGIT: REWARDS}, strategy=strategy, top_n=1)
             assert (result["index"], result["confidence"]) == (same.index, same.confidence)
             assert [candidate[LOGIT] for candidate in result["candidates"]] == REWARDS
+        solved = client.post("/v1/solve", json={"question": QUESTION, "n": 3, "return_candidates": True}).json()
+        shown = [
+            {name: c[name] for name in ("sample", "answer", "score", LOGIT)} | {"cluster": int(c["answer"])}
+            for c in solved["candidates"]
+        ]
+        explained = client.post("/v1/explain", json={"question": QUESTION, "candidates": shown}).json()
+        assert next(row["sample"] for row in explained["strategies"] if row["name"] == "w.rr") == solved["sample"]
         for candidates in ([{"answer": "7", "score": 23.0}], [*named, {"answer": "8", "score": 0.0}]):
             refused = client.post("/v1/rerank", json={"candidates": candidates})
             assert (refused.status_code, LOGIT in refused.text) == (422, True)

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+import quorum
 from quorum.errors import InputError
 from quorum.reranking.grading.reference_file import with_references
 from quorum.reranking.grading.reference_index import References
@@ -131,6 +132,15 @@ def test_the_note_shows_the_question_and_not_the_shared_instructions(tmp_path: P
     rows = [Row(id=f"h{i}", sample=0, problem=f"{start}Add {i} and 4.\n{'Think. ' * 20}") for i in (3, 5)]
     _, note = joined(tmp_path / "r.jsonl", lines({"question": "Add 3 and 4.", "answer": "7"}), rows)
     assert "no answer for `Add 5 and 4." in note
+
+
+def test_a_report_names_the_unmatched_question_and_does_not_ask_for_references_again(tmp_path: Path) -> None:
+    (path := tmp_path / "r.jsonl").write_text(lines({"question": "Add 3 and 4.", "answer": "7"}))
+    rows = [{"question": f"Add {i} and 4.", "response": f"The answer is {i + 4}."} for i in (3, 5)]
+    with pytest.raises(InputError, match=r"no answer for `Add 5 and 4\.`.*--skip-unlabelled") as raised:
+        quorum.report(rows, references=path)
+    assert "--references" not in str(raised.value)
+    assert quorum.report(rows, references=path, skip_unlabelled=True).num_problems == 1
 
 
 @pytest.mark.slow

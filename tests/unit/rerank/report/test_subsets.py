@@ -62,3 +62,12 @@ def test_a_comparison_shows_the_reranker_as_the_reports_do(monkeypatch):
 def test_failures_of_programs_add_up():
     tally = ProgramTally(programs=10, failures=Counter("aabbcdefg"))
     assert _summary(tally).endswith("2 a, 2 b, 1 c, 1 d, 1 e, 2 for other reasons")
+
+
+@pytest.mark.slow
+def test_models_that_answered_different_problems_are_not_compared_in_silence():
+    rows = [row | {"model": "strong" if row["sample"] < 2 else "weak"} for row in sums(12, 4)]
+    assert "the same problems" not in str(quorum.report(rows))
+    text = str(quorum.report([row for row in rows if row["model"] == "weak" or row["id"] not in ("p0", "p1")]))
+    assert "these two have samples for 10 and 12 of 12" in text
+    assert "These figures cover the 10 of 12 problems" in text
