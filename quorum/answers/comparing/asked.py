@@ -20,7 +20,7 @@ from quorum.answers.parsing.lexer import UNIT_LETTERS, tokenize
 from quorum.answers.parsing.names import is_name, items, sides
 from quorum.answers.parsing.notations import as_in, asked_base, in_base
 from quorum.answers.parsing.scales import scales_in
-from quorum.answers.parsing.units import moment_key
+from quorum.answers.parsing.units import MEANINGFUL, moment_key
 from quorum.answers.policy import Policy
 
 _MAX_REWRITTEN = 500  # characters
@@ -45,6 +45,7 @@ def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
     return COPY if leaves_work_undone(asked, problem, _finished(expected, problem)) else asked
 
 
+@lru_cache(maxsize=4_096)  # the samples of a problem share their answers
 @guarded(lambda answer: f"{answer} {_UNDECIDED}", "its grade is unknown")
 def as_graded(answer: str, problem: str, expected: str) -> str:
     """`as_asked` for a sample's answer. A puzzle's target may be the reference, but is no answer to the puzzle."""
@@ -61,6 +62,7 @@ def _finished(expected: str, problem: str) -> str:
 def _in_asked_form(answer: str, problem: str, expected: str | None) -> str:
     answer = _with_separators_decided(answer, problem, expected)
     if expected and max(len(answer), len(expected)) <= _MAX_REWRITTEN:
+        answer = _without_asked_words(answer, problem)
         answer = _as_code_list(_as_rounded(answer, problem, expected), problem, expected)
     if (
         expected
@@ -100,7 +102,9 @@ _UNDECIDED = "= ?"  # no grammar reads an answer that ends so
 _WORD = re.compile(
     r"\$?(?:\\(?:text|math)[a-z]*\{)?(?!(?i:yes|no|true|false)\b)([A-Za-z][A-Za-z ]{0,40}[A-Za-z])\}?\$?"
 )
-_ASKS_LETTERS = re.compile(r"\bconcatenat|\banagram|\b(?:en|de)(?:cod|crypt)|\bletters of\b", re.IGNORECASE)
+_ASKS_LETTERS = re.compile(
+    r"\A(?!.*\bproduct of\b).*\b(?:concatenat|anagram|(?:en|de)(?:cod|crypt)|letters of\b)", re.IGNORECASE | re.DOTALL
+)
 
 
 _ONE_POINT = re.compile(r"(?<![\d.,])[1-9]\d{0,2}\.\d\d[1-9](?![.,]?\d)")
@@ -120,7 +124,50 @@ def _with_separators_decided(answer: str, problem: str, expected: str | None) ->
     return answer if key_of(answer) == key_of(as_in(expected, problem)) else converted
 
 
-ASKS_ROUNDED = re.compile(r"\b(?:approximat|estimate|round(?:ed)?\b|nearest|decimal|significant (?:fig|dig))", re.I)
+_WITH_WORDS = re.compile(r"((?:\\?\$)?-?\d[\d,]*(?:\.\d+)?(?:\\?%)?)(?:\s|\\[ ,;]|\\text\{)+([A-Za-z][A-Za-z ]*)\}?")
+_RELATING = frozenset("than to from if not no or and remainder plus minus".split())
+_OPPOSITES = (
+    *(("more", "less"), ("more", "fewer"), ("increas", "decreas"), ("profit", "loss"), ("gain", "los")),
+    *(("north", "south"), ("east", "west"), ("above", "below"), ("left", "right"), ("before", "after")),
+)
+_QUESTION = re.compile(r"[^.?!]{1,300}\?|(?:find|calculate|compute|determine)\b[^.?!]{1,300}", re.IGNORECASE)
+
+
+def _without_asked_words(answer: str, problem: str) -> str:
+    """`3 more pens` is 3 after "How many more?". After "More or less, and by how many?", the word is an answer too."""
+    found = _WITH_WORDS.fullmatch(answer)
+    words = set(found[2].lower().split()) if found else set()
+    if found is None or not words & MEANINGFUL or words & _RELATING:
+        return answer
+    question = " ".join(_QUESTION.findall(problem[-_MAX_REWRITTEN:])).lower()
+    if any(all(f" {word}" in question for word in pair) for pair in _OPPOSITES):
+        return answer
+    asked = set(re.findall("[a-z]+", question))
+    if not words & MEANINGFUL <= asked:
+        return answer
+    rest = " ".join(word for word in found[2].split() if word.lower() not in MEANINGFUL)
+    return rf"{found[1]} \text{{ {rest}}}" if rest else found[1]
+
+
+_ASKS_ROUNDED = re.compile(
+    r"\b(?:approximat|(?<!\ban )estimate|(?<!repeating )decimal|significant (?:fig|dig)|(?<!\bis the )nearest"
+    r"|rounded\b|round(?=[.,)]|\Z| (?:to|off|up|down|your|the|it|this|that|each|all|any|answers?|results?|final)\b"
+    r"| \W?\d))",
+    re.IGNORECASE,
+)
+_NO_ROUNDING = re.compile(
+    r"(?:\bnot|n['’]t|\bwithout) (?:\w+ ){0,2}(?:round|decimal|approximat)(?![^.]*(?:intermediate|until))"
+    r"|\b(?:first|second|third|next|last|final|each|a) round\b"
+    r"|\bdistance\b[^.?]{0,60}\bto the nearest (?:corner|point)",
+    re.IGNORECASE,
+)
+
+
+def asks_rounded(problem: str) -> bool:
+    """Whether a problem asks for a rounded value. "A round table" and "do not round" do not."""
+    return _ASKS_ROUNDED.search(_NO_ROUNDING.sub(" ", problem)) is not None
+
+
 _APPROXIMATELY = re.compile(r"(?:≈|\\approx)(?=[^=,]*\Z)")
 
 
@@ -129,7 +176,7 @@ def _as_rounded(answer: str, problem: str, expected: str) -> str:
     if not _APPROXIMATELY.search(expected) or len(items(clean(expected))) > 1:
         return answer
     own, wanted = (_APPROXIMATELY.split(clean(text))[-1].strip() for text in (answer, expected))
-    return own if ASKS_ROUNDED.search(problem) else expected if key_of(own) == key_of(wanted) else answer
+    return own if asks_rounded(problem) else expected if key_of(own) == key_of(wanted) else answer
 
 
 _CODE_LIST = re.compile(r"\[([^][()]+,[^][()]+)\]")
@@ -246,6 +293,8 @@ def _asked_item(answer: str, problem: str, expected: str) -> str:
         return answer
     if len(items(clean(expected))) > 1 or not isinstance(syntax_tree(expected), _SINGLE_VALUES):
         return answer
+    if any(re.search(rf"\band \$?{re.escape(name.strip())}\$?[.?,]", problem) for name, *_ in equations):
+        return answer  # "Find x and y."
     asked = [equation for equation in equations if _tokens(equation[0]) in _asked_expressions(problem)]
     return "=".join(asked[0]).strip() if len(asked) == 1 else answer
 
@@ -342,7 +391,7 @@ def _with_last_letter_decided(answer: str, problem: str) -> str:
     amount = rf"\s*(?:\w\s*=\s*)?[\d.,]+\s*(?:\\[ ,])?[ck]?{letter}(?:\s*\^\S+|\s*/\s*\w+)?\s*"
     if any(letter in formula and not re.fullmatch(amount, formula) for formula in formulas):
         return answer[: found.start()] + answer[found.start(2) :]
-    is_unit = letter in _UNIT_NAMES and re.search(rf"\b{_UNIT_NAMES[letter]}\b", problem)
+    is_unit = letter in _UNIT_NAMES and re.search(rf"\b{_UNIT_NAMES[letter]}\b|\d {letter}\b(?! ?[-+*=^])", problem)
     is_variable = re.search(rf"(?<![\w'’.])(?<!\d ){letter}\b", problem)
     return f"{answer[: found.start()]} {answer[found.start(2) :]}" if is_unit and not is_variable else answer
 

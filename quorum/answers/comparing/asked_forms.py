@@ -2,7 +2,7 @@
 
 import math
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import lru_cache
 from typing import Any, NamedTuple
 
@@ -149,38 +149,53 @@ _NOT_FOR_THE_ANSWER = re.compile(
 )
 _DECLINED = re.compile(r"(?:\bnot|n['’]t|\bno need|\bwithout)(?! forget)(?: \w+){0,6} \Z")
 _MUST_BE = re.compile(r"\b(?:answers?|results?|what) (?:is|are) (?:\w+ ){0,2}\Z")
+_NO_PLAIN_WORDS = re.compile(r"[\d$]|[^\x00-\x7f’]")  # a formula, or another language
 _NEED_NOT = re.compile(r"\b(?:if you (?:like|wish|want)|or (?:as )?an? decimal|decimal or|optional)")
+
+
+class _Mention(NamedTuple):
+    """A sentence that names a form, and its words before the name."""
+
+    sentence: str
+    before: str
+    is_last: bool
+
+    @property
+    def asks(self) -> bool:
+        return self.is_last or _ASKS.search(self.sentence) is not None
+
+    @property
+    def is_fact(self) -> bool:
+        return _NOT_FOR_THE_ANSWER.search(self.before) is not None and _MUST_BE.search(self.before) is None
 
 
 @lru_cache(maxsize=1_024)
 def mentioned_forms(problem: str) -> list[AskedForm]:
     """The forms whose words or verbs occur. They count if the question has a formula to put into that form."""
-    text = problem.lower()
-    return [
-        form
-        for form in FORMS.values()
-        if _requests(form.words, text, in_question=False) or (form.verbs and re.search(form.verbs, text, re.MULTILINE))
-    ]
+    text, forms = problem.lower(), []
+    for form in FORMS.values():
+        is_named = any(one.asks or _NO_PLAIN_WORDS.search(one.sentence) for one in _mentions(form.words, text))
+        if is_named or (form.verbs and re.search(form.verbs, text, re.MULTILINE)):
+            forms.append(form)
+    return forms
 
 
 @lru_cache(maxsize=1_024)
 def asked_forms(problem: str) -> list[AskedForm]:
     """The forms that a question or an instruction names for the answer. They count without a formula."""
-    return [form for form in mentioned_forms(problem) if _requests(form.words, problem.lower(), in_question=True)]
+    return [
+        form
+        for form in mentioned_forms(problem)
+        if any(one.asks and not one.is_fact for one in _mentions(form.words, problem.lower()))
+    ]
 
 
-def _requests(words: str, text: str, *, in_question: bool) -> bool:
+def _mentions(words: str, text: str) -> Iterator[_Mention]:
+    """The sentences with the words of a form, apart from those that make it optional or rule it out."""
     for found in re.finditer(words, text, re.MULTILINE):
         start = max((end.end() for end in _SENTENCE_END.finditer(text, 0, found.start() + 1)), default=0)
         end = _SENTENCE_END.search(text, found.end() - 1)
         stop = end.end() if end else len(text)
         before, sentence = text[start : found.start()][-_REACH:], text[start:stop]
-        if _NEED_NOT.search(sentence) or _DECLINED.search(before):
-            continue
-        if not in_question:
-            return True
-        is_fact = _NOT_FOR_THE_ANSWER.search(before) and not _MUST_BE.search(before)
-        is_last = not text[stop:].strip()
-        if not is_fact and (is_last or _ASKS.search(sentence)):
-            return True
-    return False
+        if not (_NEED_NOT.search(sentence) or _DECLINED.search(before)):
+            yield _Mention(sentence, before, is_last=not text[stop:].strip())

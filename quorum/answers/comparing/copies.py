@@ -38,7 +38,11 @@ _OPERATORS = {
 _OPERATOR = re.compile(rf"(?<!\\)\b(?:{'|'.join(_OPERATORS)})\b")
 _NOTATION = re.compile(r"(?<=[\dA-F)])_\{?(?!10\b)(\d+)|\\(overline)\{?\d")  # a base, or a repeating decimal
 _NUMERAL = re.compile(r"\.\d*\\overline\{?\d+|(?<![\w.])(?<!_\{)(?=[A-F]*\d|[A-F]+_)[\dA-F]++(?!\.\d*\\overline)")
-_ASKS_WHICH = re.compile(r"\bwhich (?:\w+ )?(?:is|of)\b[^.?]{0,200}\b(?:larg|small|great|bigg|le[as]s)", re.IGNORECASE)
+_ASKS_WHICH = re.compile(
+    r"\bwhich (?:\w+ )?(?:is|of)\b[^.?]{0,200}\b(?:larg|small|great|bigg|le[as]s)|\bwho has (?:more|less|fewer)\b"
+    r"|\bthe (?:maximum|minimum|(?:larg|small|great)(?:er|est)|least) of\b",
+    re.IGNORECASE,
+)
 _CONVERTS = re.compile(
     r"\b(?:(?:re)?write|express|convert|change|turn)\b(?! down| (?:\w+ ){1,2}answer)(?:[^.?]|\.[\d\\]){0,200}?"
     r"\b(?:as|to|into|in|using) (?:[\w-]+ ){0,3}(?:decimal|fraction|percent|mixed|ratio|form\b|notation|power|quotient)"
@@ -152,7 +156,9 @@ def _only_operator(node: Node) -> str | None:
 
 
 def _lists_choices(problem: str) -> bool:
-    return _ASKS_WHICH.search(problem) is not None and len(_formulas(problem).keys() - {None}) > 1
+    if _ASKS_WHICH.search(problem) is None:
+        return False
+    return len(_formulas(problem).keys() - {None}) > 1 or len(FORMULA.findall(problem)) > 1
 
 
 def _keeps_notation(answer: str, problem: str, finished: str) -> bool:

@@ -9,7 +9,8 @@ from quorum.answers.parsing.qualifiers import domain_of, limit_of, limits_in
 
 _ASKS_EQUATION = re.compile(
     r"\b(?:write|set up|give|state|which|what is|translate\b[^.?]{0,40}\b(?:in)?to) (?:an? |the )?(?:\w+ )?equation\b"
-    r"(?![^?]{0,200}\b(?:and|then) (?:solve|find|determine))",
+    r"(?! of the\b| whose\b)"  # as of a curve, which `x = 3` may be
+    r"(?![^?]{0,200}(?:(?:\b(?:and|then)|,) (?:solve|find|determine|use it)|\. (?:how|what is the (?!equation))))",
     re.IGNORECASE,
 )
 _IS_GEOMETRY = re.compile(r"\b(?:line|plane|asymptote|axis|directrix|tangent)", re.IGNORECASE)  # `x = 3` is an equation
@@ -56,6 +57,9 @@ def _has_other_power(answer: str, expected: str) -> bool:
     answer, expected = (_IN_WORDS.sub(_as_power, text) for text in (answer, expected))
     own, wanted = _POWER.search(answer), _POWER.search(expected)
     if not own or not wanted or own[1] != wanted[1] or key_of(own[2][1:]) == key_of(wanted[2][1:]):
+        return False
+    is_quotient = ("/" in answer) != ("/" in expected)  # m/s^2 and m s^{-2}
+    if is_quotient and key_of(own[2][1:]) == key_of(f"-({wanted[2][1:]})"):
         return False
     return key_of(expected) == key_of(expected[: wanted.start(2)] + expected[wanted.end(2) :])  # unlike a variable's
 

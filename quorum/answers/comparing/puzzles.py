@@ -15,6 +15,7 @@ from quorum.answers.parsing.names import sides
 from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
 
 MIN_NUMBERS = 3  # with two, a story's numbers too often give another of its numbers by chance
+_MAX_SPARE = 3  # numbers that a calculation leaves out
 _REACH = 2_000  # characters at the end of a problem
 _MAX_CALCULATION = 300  # characters
 
@@ -27,7 +28,10 @@ _BLANK = r"(?:\?|_{1,8}|(?:\\_){1,8}|[□☐◻○◯]|\(\s?\)|\[\s?\]|\\(?:squa
 _WITH_BLANKS = re.compile(
     rf"(?<![\w.])(?P<left>\(*\d{{1,18}}(?:\)*\s*{_BLANK}\s*\(*\d{{1,18}}){{1,20}}\)*)\s*=\s*(?P<target>-?\d{{1,18}})(?!\.?\d)"
 )
-_ASKS_CALCULATION = re.compile(r"\b(?:expression|equation|operat(?:ion|or)s|arithmetic|once)\b", re.IGNORECASE)
+_ASKS_CALCULATION = re.compile(
+    r"\A(?=.*\b(?:us(?:e|ed|ing)|combin\w+)\b).*\b(?:expression|equation|operat(?:ion|or)s|once)\b",
+    re.IGNORECASE | re.DOTALL,
+)
 _TARGET = re.compile(
     r"\b(?:makes?|equals?|equal to|obtain|reach(?:es)?|get|gives?|evaluates to|results? in|total of"
     r"|target(?: number| value)?(?: is| of)?|calculate(?= -?\d+ (?:using|with|from)))"
@@ -44,8 +48,9 @@ _ALLOWS_BRACKETS = re.compile(r"parenthes|bracket|括号", re.IGNORECASE)
 _ALLOWS_MORE = re.compile(r"\b(?:power|exponent|factorial|root)", re.IGNORECASE)
 _ASKS_VALUE = re.compile(
     r"\bhow (?:many|much|long|far|old|often)\b|\b(?:what(?: is| was| are|['’]s)|find|compute|calculate|determine) "
-    r"(?:the|his|her|their|its)\b(?! (?:\w+ )?(?:operat|sign|expression|equation))"
-    r"|\b(?:solve for|evaluate|which (?:number|term|value|is|of))\b|多少",
+    r"(?:(?:the|his|her|their|its|all)\b(?! (?:\w+ )?(?:operat|sign|expression|equation))|\$|\\\()"
+    r"|\bwhat (?!operat|sign|expression|equation)\w+ (?:does|did|is|must|should|will)\b"
+    r"|\b(?:solve for|evaluate|simplify|which (?:number|term|value|is|of))\b|多少",
     re.IGNORECASE,
 )
 
@@ -193,13 +198,15 @@ def worked_calculation(answer: str) -> Calculation | None:
 
 
 def is_from_question(calculation: Calculation, problem: str) -> bool:
-    """Whether a question gives a calculation's numbers and also its result, and asks for no value."""
-    if len(calculation.numbers) < MIN_NUMBERS:
+    """Whether a question gives a calculation's numbers and its result close together, and asks for no value."""
+    if len(calculation.numbers) < MIN_NUMBERS or "0" in calculation.numbers or asks_for_value(problem):
         return False
     needed = Counter([*calculation.numbers, calculation.value.removeprefix("-")])
-    return needed <= Counter(_numbers(problem[-_REACH:])) and not asks_for_value(problem)
+    given, size = _numbers(problem[-_REACH:]), needed.total() + _MAX_SPARE
+    return any(needed <= Counter(given[start : start + size]) for start in range(len(given)))
 
 
+@lru_cache(maxsize=1_024)
 def asks_for_value(problem: str) -> bool:
     return _ASKS_VALUE.search(problem[-_REACH:]) is not None
 

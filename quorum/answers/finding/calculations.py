@@ -4,6 +4,7 @@ import re
 
 from quorum.answers.comparing.puzzles import (
     INTEGER,
+    asks_for_value,
     calculation_of,
     is_from_question,
     stated_puzzle,
@@ -15,7 +16,7 @@ _REACH = 1_000  # characters before and after the place where an answer is marke
 _SIGN = r"(?:[-+*/^!×÷·−()\[\]{} \t]|(?<=[\d) ])[xX](?= ?[\d(])|\\(?:times|cdot|div|[dt]?frac|sqrt|left|right|[,; ]))"
 _RUN = re.compile(rf"(?:\d|=|(?<=\d)\.(?=\d)|{_SIGN})++")
 _LAYOUT = re.compile(r"\\boxed\s?\{(-?\d+)\}|\*\*(?!(?<=[\d)]\*\*)[\d(])|\\[][()]")
-_CALCULATES = re.compile(r"\d.*[^\d\s.].*\d")
+_CALCULATES = re.compile(r"\d\s*+[^\d\s.]")
 
 
 def with_calculation(answer: str, solution: str, mark: int | None, problem: str) -> str:
@@ -27,7 +28,8 @@ def with_calculation(answer: str, solution: str, mark: int | None, problem: str)
     if answer not in problem or "=" not in solution or not INTEGER.fullmatch(answer):
         return answer
     puzzle = stated_puzzle(problem)
-    if puzzle and puzzle.target != answer:
+    may_be_target = puzzle.target == answer if puzzle else not asks_for_value(problem)
+    if not may_be_target:
         return answer
     equation = stated_equation(answer, solution, mark)
     if equation is None:

@@ -28,12 +28,18 @@ _CLOSING_ASIDE = re.compile(
     r"\n[*_]{0,2}[(（\[][^()（）\[\]\n]*[^\W\d_]{2}[^()（）\[\]\n]*[)）\]][*_]{0,2}\Z"
 )  # a line in brackets
 _HAS_DIGIT = re.compile(r"\d")
+_ASKS_FOR = (
+    r"\b(?:what (?:is|was|are|will be)|find|calculate|compute|how (?:many|much)) (?:(?!and |then )[\w'’]+ ){0,3}"
+)
 _MOST_NOTES = 4
 _CLOSING_REACH = 600  # characters at the end
 
 
-def without_closing(text: str) -> str:
-    """The text up to an offer or note at its end, if it has a number before that."""
+def without_closing(text: str, problem: str = "") -> str:
+    """The text up to an offer or note at its end, if it has a number before that.
+
+    "Tip: $6" is no note if the problem asks for the tip.
+    """
     for start in _SENTENCE_START.finditer(text, max(0, len(text) - _CLOSING_REACH)):
         if _OFFER.match(text, start.end()) and _HAS_DIGIT.search(text, 0, start.start()):
             text = text[: start.start() + 1]
@@ -45,22 +51,26 @@ def without_closing(text: str) -> str:
         ):
             text = text[: aside.start()]
             continue
-        begin = _last_note(text)
+        begin = _last_note(text, problem)
         if begin <= 0 or not _HAS_DIGIT.search(text, 0, begin):
             break
         text = text[:begin]
     return text
 
 
-def _last_note(text: str) -> int:
+def _last_note(text: str, problem: str) -> int:
     """Where a note in the last line or a question in the last sentence begins; 0 if there is neither."""
     line = text.rfind("\n") + 1
-    if _NOTE.match(text, line):
+    if (note := _NOTE.match(text, line)) and not _is_asked(note[0].strip(" \t*_([#>-"), problem):
         return line
     end = text.rstrip("*_)\"' ")
     if not end.endswith(("?", "？")):
         return 0
     return max(line, *(end.rfind(mark) + len(mark) for mark in (". ", "! ", "。") if mark in end), 0)
+
+
+def _is_asked(label: str, problem: str) -> bool:
+    return re.search(rf"{_ASKS_FOR}{re.escape(label)}\b", problem, re.IGNORECASE) is not None
 
 
 _SENTENCE = re.compile(
@@ -148,7 +158,7 @@ _RANGED = re.compile(
 )
 _POSITION = re.compile(r"\b(\d{1,9})(?:st|nd|rd|th)(?: [a-z]{1,20}){0,3}\.\Z")  # "Bill is on the 18th floor."
 _ANNOUNCES = re.compile(r"(?:\b(?:is|are|equals)|[=:])[\s*$]+")
-_OPERATION = re.compile(rf"[⁰-ⁿ²³√π/^+*×·∞]|[−-]\s|\b(?:{FUNCTION.pattern})\b")
+_OPERATION = re.compile(rf"[⁰-ⁿ²³√π/^+*×·∞]|[−-]\s|\A\d+[a-z]\Z|\b(?:{FUNCTION.pattern})\b")
 _CLAUSE_END = re.compile(r"[*_$`'\")]{0,4}(?:\s(?:[^\W\d_]+[ .]?){1,2})?[*_$`'\")]{0,4}\s*(?:[.;!?。]|\n|\Z)")
 _RELATION = re.compile(r"[<>]=?|[=≤≥]")
 _UNKNOWN = re.compile(r"(?<![A-Za-z])[A-Za-z](?![A-Za-z])")
@@ -178,7 +188,7 @@ def last_value(text: str, problem: str = "") -> str | None:
     ("... = 525. Therefore, she saves $525 in 5 days" is $525); the last value that the problem does not give. List and
     step numbers and ordinals are ignored, unless the text has no other number and ends in an ordinal.
     """
-    text = _with_result_in_digits(without_closing(text).strip(), problem)
+    text = _with_result_in_digits(without_closing(text, problem).strip(), problem)
     if _RANGED.search(text, max(0, len(text) - _EXPRESSION_REACH)):
         text = _RANGED.sub("", text)
     if " not " in text:

@@ -29,6 +29,12 @@ _QUESTION_REACH = 40  # characters around such a word
 _MINERVA_END = re.compile(r"I hope (?:it|this) is correct\b")
 _SYSTEM_PROMPT = re.compile(r"You are an? (?:AI|helpful) assistant\b")  # with which Qwen goes on to another task
 _CONCLUSION = re.compile(r"\b(?:therefore|thus|hence|so|in total|altogether)\b[^\n]{0,400}\d", re.IGNORECASE)
+_STEP = re.compile(  # a label before a value, a remark, or a question that needs the numbers of the problem
+    r"[^:：\n]{1,40}[:：][ *]{0,4}(?:[-$(]{0,2}\d[^?？A-Za-z\n]{0,60}(?:[A-Za-z]+\.?)?[ \t]*$"
+    r"|(?:we|I) (?:still|also|forgot)\b"
+    r"|[Hh]ow (?:many|much) (?:is|are|do|does)\b[^\d.?\n]{0,60}\d*[^\d.?\n]{0,30}\?)",
+    re.MULTILINE,
+)
 _CONCLUSION_REACH = 400
 _DIGIT = re.compile(r"\d")
 
@@ -38,7 +44,8 @@ def end_of_solution(text: str, answered: int) -> int:
 
     Text is cut only after an answer, because a solution may start by repeating its problem (`Question: ...`). Once the
     text has `answered`, every marker counts. Before that, a chat template's special token counts if there is a number
-    before it, and a written marker counts if a conclusion ("Therefore ... 5") comes shortly before it.
+    before it, and a written marker counts if a conclusion ("Therefore ... 5") comes shortly before it, and
+    it does not label a step, as in "Input: 6".
 
     Args:
         answered: where the first explicit answer ends; the length of the text if there is none.
@@ -52,7 +59,8 @@ def end_of_solution(text: str, answered: int) -> int:
     )
     cuts = [cut.start() for cut in found if cut] + [text.find("[INST]", first)]
     for start in sorted(question_labels(text)) if ":" in text or "#" in text or "：" in text else ():
-        if answered <= start or _CONCLUSION.search(text[max(0, start - _CONCLUSION_REACH) : start]):
+        has_concluded = _CONCLUSION.search(text[max(0, start - _CONCLUSION_REACH) : start])
+        if answered <= start or (has_concluded and not _STEP.match(text, start)):
             cuts.append(start)
             break
     return min((cut for cut in cuts if cut >= 0), default=len(text))
@@ -82,6 +90,8 @@ _DANGLING = re.compile(
     r"|wait|therefore|thus|hence|alternatively))\Z",
     re.IGNORECASE,
 )
+# These only look like it: "12 is how many there are", "12 or so" and a sad face
+_COMPLETE = re.compile(r"(?:\d(?: \w+)? is (?:how|what|the \w+ that) (?:\w+ ){1,4}(?:is|are|by|to|of)|\w or so| :\()\Z")
 _RESULT = re.compile(  # a value with its unit, or a closed formula
     r"(?:(?:[=≈:\n]|\s\s|\b(?:is|are))[\s*]{0,4}-?[$€£]?\d[\d.,/]*+%?(?: ?[^\W\d_]{1,20}+){0,3}\**"
     r"|\S\$|\\[)\]]|\S\*\*)\Z"
@@ -112,6 +122,7 @@ def is_broken(text: str) -> bool:
     if len(tail) < _MIN_BROKEN:
         return False
     may_dangle = tail[-1] not in ".0123456789}$" and _SENTENCE_END.search(tail[-24:]) is None
+    may_dangle = may_dangle and _COMPLETE.search(tail[-80:]) is None
     is_open = ("\\" in tail and _OPEN_FORMULA.search(tail)) or (may_dangle and _DANGLING.search(tail, len(tail) - 16))
     return bool(is_open) and _has_sentences(text)
 

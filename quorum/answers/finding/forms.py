@@ -10,10 +10,10 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Literal, NamedTuple
 
-from quorum.answers.comparing.asked import ASKS_ROUNDED
+from quorum.answers.comparing.asked import asks_rounded
 from quorum.answers.comparing.choices import choice_texts, has_choices
 from quorum.answers.finding.boxes import find_boxes
-from quorum.answers.finding.phrases import chosen_letter
+from quorum.answers.finding.phrases import chosen_letter, first_form
 from quorum.answers.parsing.names import items
 from quorum.answers.parsing.units import DATE
 
@@ -49,9 +49,18 @@ _ASKS_VERDICT = re.compile(
     r"(?:is|are|was|were|do|does|did|can|could|will|would|has|have|must|should) (?!you\b)(?:[^.?]|\.\d){1,300}\?",
     re.IGNORECASE,
 )
-_ASKS_VALUE = re.compile(r"\b(?:how|what|which|find|compute|calculate|evaluate|solve|simplify)\b", re.IGNORECASE)
-_ASKS_DATE = re.compile(r"\bdate\b|MM/DD|YYYY", re.IGNORECASE)
-_ASKS_LETTER = re.compile(r"\b(?:which of the(?:se| following)|options?|choices?)\b", re.IGNORECASE)
+_ASKS_VALUE = re.compile(
+    r"\b(?:how|what|which|find|compute|calculate|evaluate|solve|simplify"
+    r"|(?:give|state|count) (?:the|their|its|his|her)"
+    r"(?! (?:\w+ )?(?:answer|reason|proof|result|word|step|response)))\b",
+    re.IGNORECASE,
+)
+_ASKS_DATE = re.compile(
+    r"\b(?:what|which|find|give|state|determine|calculate|compute|tell)\b[^.?]{0,80}\bdate\b|\bdate\b[^.?]{0,40}\?"
+    r"|MM/DD|YYYY",
+    re.IGNORECASE,
+)
+_ASKS_LETTER = re.compile(r"\b(?:which of the(?:se| following)|(?<!\d )(?<!number of )(?:option|choice)s?)\b", re.I)
 _ASKS_WORDS = re.compile(
     r"\b(?:who|whom|whose|where|(?:which|what)(?: is the)? (?:capital|city|country|colou?r|day|month"
     r"|weekday|season|shape|direction|name|word|animal)|(?:(?<![a-z,] )|(?<=\b[io]n ))which)\b[^.?]{0,200}\?",
@@ -67,7 +76,7 @@ _ASKS_SEVERAL = re.compile(
 )
 _ALTERNATIVES = re.compile(r"\b(?:[A-Za-z]+, ){0,4}[A-Za-z]+,? or (?:an? )?[A-Za-z]+(?=[?.:])")
 _PROPERTIES = {"the parity of": ["even", "odd"], "the sign of": ["positive", "negative"]}
-_ASKS_NUMBER = re.compile(r"\b(?:how|what|find|compute|calculate|probability|number of)\b", re.IGNORECASE)
+_ASKS_NUMBER = re.compile(r"\b(?:how|what|find|compute|calculate|count|probability|number of)\b", re.IGNORECASE)
 _ROUNDED = re.compile(r"\s?(?:≈|\\approx)\s?(-?\d+\.\d+)(?=[\s.$}]*(?:\\[])]|[a-z]|\Z))")
 _QUESTION_REACH = 1_000  # characters at the end of a problem
 
@@ -149,9 +158,10 @@ def offered_words(text: str, problem: str) -> str | None:
 
 def rounded_form(answer: str, text: str, problem: str) -> str:
     """Of `sin(2.5) ≈ 0.598`, the second is the answer if the problem asks to round."""
-    place = text.rfind(answer, -_REACH)
-    rounded = _ROUNDED.match(text, place + len(answer)) if place >= 0 else None
-    return rounded[1] if rounded and ASKS_ROUNDED.search(problem) else answer
+    exact = first_form(answer) if "≈" in answer or "approx" in answer else answer
+    place = text.rfind(exact, -_REACH)
+    rounded = _ROUNDED.match(text, place + len(exact)) if place >= 0 else None
+    return rounded[1] if rounded and asks_rounded(problem) else answer
 
 
 def all_parts(num_parts: int | None, text: str, start: int) -> str | None:

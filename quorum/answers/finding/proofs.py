@@ -3,7 +3,13 @@
 import re
 
 _PROVE = re.compile(r"(?:^|[.,:;!)$\n])\s*(?:prove\b|show that\b)|证明|求证", re.IGNORECASE)
-_ASKS = re.compile(r"[?？]|\b(?:find|determine|compute|calculate|evaluate|solve|disprove)\b|求(?!证)", re.IGNORECASE)
+_ASKS = re.compile(
+    r"[?？]|\b(?:find|determine|compute|calculate|evaluate|solve|disprove|how (?:many|much|long|far))\b"
+    r"|(?:[.,;] |\b(?:and|then|hence) )(?:(?:give|state|count|obtain|deduce|estimate|list|write down|express) "
+    r"(?:the|its|their)\b(?! (?:\w+ )?(?:proof|answer|step|reason|theorem|argument))|simplify\b|what is\b)"
+    r"|求(?!证)|多少|计算",
+    re.IGNORECASE,
+)
 
 
 def asks_for_proof(problem: str) -> bool:

@@ -17,12 +17,12 @@ _BASE = (
 # "in base 5", "as a binary number", "the octal form", but not "the base 12 cm" or "the binary operation"
 _NUMERAL = (
     r"[\s$}\\)-]{1,4}(?:representation|number system|form|equivalent|notation|expansion|system|numeral|value"
-    r"|sum|product|difference|quotient)"
+    r"|sum|product|difference|quotient)s?"
 )
 _ASKED = re.compile(
     rf"\b(?:as\san?\s(?=\S{{1,12}}(?:\s\S{{1,10}})?\s(?:number|integer|numeral|string|fraction))"
     r"|(?:in|to|into|using)\s"
-    rf"|(?:its|the|an?)\s(?=(?:base\W{{1,4}})?\w{{1,12}}{_NUMERAL})){_BASE}"
+    rf"|(?:its|the|an?)\s(?=(?:base\W{{1,4}})?\w{{1,12}}{_NUMERAL}\b(?!\s\$?\d))){_BASE}"
     r"(?!\s(?:operation|tree|search|string|sequence|relation|digits|star|[ckm]?m\b|inch|feet|units))",
     re.IGNORECASE,
 )
@@ -36,7 +36,8 @@ _GIVEN = re.compile(r"\b(?:when|whose|that|which|if|such|is written|are written)
 _ASKING_REACH = 300  # characters
 _SENTENCE_END = re.compile(r"[.?!]\s")
 _COUNTS = re.compile(
-    r"\b(?:first|last|units|this)(?: \w+)? digits?\b|\bhow many\b"
+    r"\b(?:first|last|units|this)(?: \w+)? digits?\b|\bhow (?:many|far)\b|\blog(?:arithm)?\b"
+    r"|\b(?:what is|find) the number of\b"
     r"|\b(?:sum|number) of (?:the |its )?(?:\w+ )?(?:digits|ones|zeros|zeroes|bits|[01]s)\b",
     re.IGNORECASE,
 )

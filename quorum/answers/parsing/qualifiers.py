@@ -22,6 +22,14 @@ _RELATION = re.compile(r"\\(?:geq?|leq?|ne|neq|gt|lt|geqslant|leqslant)(?![A-Za-
 _RELATIONS = {"ge": ">=", "≥": ">=", "le": "<=", "≤": "<=", "ne": "!=", "≠": "!=", "gt": ">", "lt": "<"}
 _LIMIT = rf"\s?(?:{_RELATION.pattern})[^,=]{{1,24}}"
 _STATED_NUMBER = re.compile(rf"\b([A-Za-z])\s?({_RELATION.pattern})\s?(-?\d{{1,9}}(?:\.\d{{1,9}})?)")
+_STATED_FIRST = re.compile(rf"(?<![\w.])(-?\d{{1,9}}(?:\.\d{{1,9}})?)\s?({_RELATION.pattern})\s?([A-Za-z])\b")
+_TURNED = str.maketrans("<>", "><")
+_RELATION_TO_ZERO = {"positive": ">", "negative": "<", "nonnegative": ">=", "nonzero": "!="}
+_SIGN = "positive|negative|non-?negative|non-?zero"
+_STATED_SIGN = re.compile(
+    rf"\b(?P<sign>{_SIGN}) (?:real )?(?:numbers? |integers? )?\$?(?P<name>[a-z])\b"
+    rf"|\b(?P<first_name>[a-z])\$? (?:is|be) (?:a )?(?P<later_sign>{_SIGN})\b"
+)
 _INDICES = ("n", "m", "k")
 _QUALIFIER = re.compile(
     rf"{_SPACE}(?P<comma>[,;(])?{_SPACE}{_TEXT}\s?(?P<word>{_FOR})?{_SPACE}{_ANY}\}}?{_SPACE}"
@@ -31,7 +39,7 @@ _QUALIFIER = re.compile(
     re.IGNORECASE,
 )
 _START = re.compile(r"\\text|[,;(]|\\forall|\b(?:for|where|with|given)\b")
-_SIGNS = re.compile(r"\\in\b|\\forall|\b(?:for|where|with|given|integers?|constants?|arbitrary)\b")
+_SIGNS = re.compile(r"\\in\b|\\forall|\b(?:for|where|with|given|integers?|constants?|arbitrary|any real)\b")
 _BRACKETED = re.compile(r"[(,](?:\s|\\[ ,;]){0,3}[a-z]\s?(?:\\[gln]e|[<>])")  # n^2 (n \ge 1)
 _INEQUALITY = re.compile(r"[<>]|\\[lg](?:eq?|t)\b|\\in\b")
 _SUCH_THAT = r"\s*(?:\\(?:mid|middle\s*\||vert)|[|:])\s*"
@@ -98,8 +106,15 @@ def limit_of(cleaned: str) -> Limit | None:
 
 
 def limits_in(problem: str) -> set[Limit]:
-    """The limits that a problem states with a number."""
-    return {_limit(*parts) for parts in _STATED_NUMBER.findall(problem)}
+    """The limits that a problem states with a number or a word: `x > 0`, `0 < x` and "positive x"."""
+    limits = {_limit(*parts) for parts in _STATED_NUMBER.findall(problem)}
+    for bound, relation, name in _STATED_FIRST.findall(problem):
+        turned = _RELATIONS.get(relation.lstrip("\\")[:2], relation).translate(_TURNED)
+        limits.add(_limit(name, turned, bound))
+    for found in _STATED_SIGN.finditer(problem):
+        sign = (found["sign"] or found["later_sign"]).replace("-", "")
+        limits.add(_limit(found["name"] or found["first_name"], _RELATION_TO_ZERO[sign], "0"))
+    return limits
 
 
 def _limit(name: str, relation: str, bound: str) -> Limit:

@@ -17,7 +17,7 @@ _SCALES = {
     "dozen": 12, "hundred": 100, "thousand": 10**3, "million": 10**6, "billion": 10**9, "trillion": 10**12,
 }  # fmt: skip
 # Words after a number that mean more than a unit: 20% increase, 3 km north
-_MEANINGFUL = frozenset(
+MEANINGFUL = frozenset(
     "less more than increase decrease increased decreased profit loss gain north south east west above below left "
     "right ago later before after over under out to from if not no remainder plus minus".split()
 )
@@ -87,7 +87,7 @@ class UnitReader(TokenReader):
         text = " ".join(words)
         if not text.startswith("pmod") and (self.peek().kind in ("num", "sym") or _CHANGES_VALUE.search(text)):
             raise ParseError("the value goes on after these words")  # 5 feet 6 inches, 2 times x
-        if any(word.casefold() in _MEANINGFUL for word in text.split()) or (not text.isascii() and _BOUND.search(text)):
+        if any(word.casefold() in MEANINGFUL for word in text.split()) or (not text.isascii() and _BOUND.search(text)):
             raise ParseError("these words mean more than a unit")
         return text
 
