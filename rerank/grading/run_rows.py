@@ -73,7 +73,7 @@ class RunRows(contextlib.ExitStack):
         """Neighbouring steps with few problems, joined. That adds nothing if they all have the same problems."""
         steps = self.steps
         per_step = median(len(step.problems) for step in self._steps.values())
-        if per_step >= MANY_PROBLEMS or len(steps) == 1:
+        if not 0 < per_step < MANY_PROBLEMS or len(steps) == 1:
             return [[step] for step in steps]
         num_problems = len({name for step in self._steps.values() for name in step.problems.values()})
         if num_problems < 2 * per_step:
