@@ -32,6 +32,7 @@ from quorum.terminal import said_if_slow, say
 
 CONTEXTS = (32_768, 16_384, 8_192)  # tokens of all running samples; the first that fits into memory
 MAX_REASONING_TOKENS = 8192  # a sample without a limit would take the whole cache, and run alone
+REASONING_FIELDS = ("enable_thinking", "reasoning_content", "reasoning_effort")  # in templates with unusual markers
 TEMPLATE_TOKENS = 300  # the chat template adds at most so many
 FORWARDED_TOKENS = 4096  # the length limit of a request that passes through without one
 OWN_FIELDS = frozenset(("id_slot", "lora"))
@@ -101,7 +102,7 @@ class LlamaEngine(OpenAIEngine):
         """As the chat template says, unless it has a switch and the user has turned that."""
         template = self._server.model.chat_template
         has_switch = "enable_thinking" in template
-        if not self._is_chat or not (has_switch or opens_thinking(template)):
+        if not self._is_chat or not (opens_thinking(template) or any(name in template for name in REASONING_FIELDS)):
             return False
         if has_switch and system and ("/think" in system or "/no_think" in system):
             return "/no_think" not in system

@@ -19,7 +19,7 @@ from quorum.models import SamplingParams
 from quorum.models.llama_engine import MAX_REASONING_TOKENS
 from quorum.models.protocols import MAX_CHAT_TOKENS
 from tests.processes import wait_until
-from tests.tiny_gguf import THINKING_TEMPLATE, write_tiny_gguf
+from tests.tiny_gguf import TEMPLATE, THINKING_TEMPLATE, write_tiny_gguf
 
 QUESTION = "What is 2 + 3?"
 ANSWERS = ("--extra-body", json.dumps({"grammar": 'root ::= "The answer is 5."'}))
@@ -95,9 +95,15 @@ def test_reasoning_follows_the_template(tmp_path):
     assert (sample.reasoning.strip(), sample.text) == ("Is it 4? No.", "It is 5.")
 
 
+@pytest.mark.parametrize(("more", "reasons"), [("{{ messages[0].reasoning_content }}", True), ("Think well.", False)])
+def test_a_template_without_a_switch_or_the_usual_markers(more, reasons, tmp_path):
+    engine = load_generator(str(write_tiny_gguf(tmp_path / "a.gguf", template=more + TEMPLATE)))
+    off = SamplingParams(extra_body={"chat_template_kwargs": {"enable_thinking": False}})
+    assert [engine.does_reason(off), engine.does_reason(SamplingParams(), system="/think")] == [reasons] * 2
+
+
 def test_a_sample_ends_with_the_context_of_the_file(tmp_path):
     engine = load_generator(str(write_tiny_gguf(tmp_path / "a.gguf", sizes={"context_length": 256})))
-    assert not engine.does_reason(SamplingParams(), system="/think")
     params = SamplingParams(extra_body={"grammar": "root ::= [0-9]{999}"})
     drawn = list(engine.sample([SampleRequest(QUESTION, tuple(range(12)))], params))
     assert {(one.finish_reason, one.num_prompt_tokens + one.num_tokens) for one in drawn} == {("length", 256)}

@@ -20,6 +20,7 @@ MAGIC = b"GGUF"
 VERSIONS = (2, 3)
 AGAIN = "Download the file again."
 PART = re.compile(r"-(\d{5})-of-(\d{5})(?=\.gguf$)", re.IGNORECASE)  # in the names of a model in several files
+MAX_LAYERS = 10_000  # far beyond any model
 CACHE_BYTES = 2  # of a key or a value, in fp16
 _STRING, _ARRAY = 8, 9
 _NUMBERS = {0: "B", 1: "b", 2: "H", 3: "h", 4: "I", 5: "i", 6: "f", 7: "?", 10: "Q", 11: "q", 12: "d"}  # by type
@@ -67,8 +68,8 @@ def read_gguf(path: Path) -> GgufFile:
         raise InputError(f"{path}: {reason}. Name the GGUF file of a language model.")
     prefix = f"{fields['general.architecture']}."
     sizes = {key.removeprefix(prefix): value for key, value in fields.items() if key.startswith(prefix)}
-    if not sizes.get("context_length") or not sizes.get("block_count"):
-        raise InputError(f"{path}: the file gives no context length or no layers. Name that of a language model.")
+    if not sizes.get("context_length") or not 0 < sizes.get("block_count", 0) <= MAX_LAYERS:
+        raise InputError(f"{path}: the file gives no valid context length and number of layers. {AGAIN}")
     # They are stored in fp32, and a negative top-k keeps all tokens.
     recommended = {ours: fields.get(f"general.sampling.{theirs}") for ours, theirs in _SAMPLING.items()}
     return GgufFile(
@@ -104,15 +105,21 @@ def _why_no_generator(fields: Mapping[str, Any]) -> str | None:
 
 def _bytes_per_token(sizes: Mapping[str, Any]) -> int:
     """Some models give their heads layer by layer. Recurrent layers have none, and no cache that grows."""
-    heads = sizes.get("attention.head_count", 0)
-    max_heads = max(heads, default=0) if isinstance(heads, tuple) else heads
-    if not max_heads:
-        return 0
-    cached = sizes.get("attention.head_count_kv", heads)
-    num_cached = sum(cached) if isinstance(cached, tuple) else cached * sizes["block_count"]
-    head_size = sizes.get("embedding_length", 0) // max_heads
-    width = sizes.get("attention.key_length", head_size) + sizes.get("attention.value_length", head_size)
-    return int(num_cached * width * CACHE_BYTES // (sizes.get("full_attention_interval") or 1))
+
+    def of_layer(key: str, layer: int, default: int = 0) -> int:
+        value = sizes.get(f"attention.{key}", default)
+        return int(value[layer % len(value)] if isinstance(value, tuple) else value)
+
+    lists_windows = isinstance(sizes.get("attention.sliding_window_pattern"), tuple)
+    num_values = 0
+    for layer in range(sizes["block_count"]):
+        num_heads = of_layer("head_count", layer)
+        for part in ("key_length", "value_length"):
+            length = of_layer(part, layer, sizes.get("embedding_length", 0) // max(num_heads, 1))
+            if lists_windows and of_layer("sliding_window_pattern", layer):
+                length = of_layer(f"{part}_swa", layer, length)
+            num_values += of_layer("head_count_kv", layer, num_heads) * length
+    return int(num_values * CACHE_BYTES // (sizes.get("full_attention_interval") or 1))
 
 
 def _fields(path: Path) -> Mapping[str, Any]:

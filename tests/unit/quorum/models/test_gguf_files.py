@@ -74,6 +74,7 @@ def test_the_header_gives_context_template_and_name(tiny):
         (36, {"attention.head_count": 16, "attention.head_count_kv": 4}, 72 * 1024),  # SmolLM3
         (3, {"attention.head_count": 16, "attention.head_count_kv": [0, 4, 0]}, 2 * 1024),  # two recurrent layers
         (8, {"attention.key_length": 96, "attention.value_length": 32, "full_attention_interval": 4}, 1024),
+        (2, {"attention.sliding_window_pattern": [True, False], "attention.key_length_swa": 512}, 14 * 1024),
         (8, {"attention.head_count": 0}, 0),  # Mamba
     ],
 )
