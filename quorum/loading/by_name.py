@@ -8,7 +8,6 @@ models joined by ` + `. Each function imports only what its kind of model needs,
 """
 
 import difflib
-import os
 import re
 from importlib.resources import files
 from pathlib import Path
@@ -35,7 +34,7 @@ from quorum.models.model_folder import (
     is_reranker_file,
     read_card,
 )
-from quorum.models.names import AND, ASKING, members, split_connections
+from quorum.models.names import AND, ASKING, members, on_ollama, split_connections
 from quorum.models.options import Precision
 from quorum.models.remote.api_keys import recorded_name, split_key, with_own_keys, without_secrets
 from quorum.models.vllm_names import VLLM as VLLM
@@ -50,7 +49,6 @@ REMOTE = ("openai:", "http://", "https://")
 MAX_COPIED = 1_000_000_000  # parameters
 _HOST_AND_PORT = re.compile(r"[\w.-]+:\d+(?=$|[/#,])")
 _OLLAMA_NAME = re.compile(r"(?:[\w.-]+/)*[\w.-]+:[\w.-]+")  # such as qwen3:8b and qwen2.5:1.5b
-OLLAMA_PORT = 11434
 EMBEDDED_MODELS = Path(str(files("quorum.embedded")))  # a folder for each kind of model
 
 
@@ -424,7 +422,7 @@ def model_folder(name: str, kind: Kind) -> Path | None:
     elif _HOST_AND_PORT.match(name):
         raise InputError(f"there is no model {name!r}. For a server, write http://{name}")
     elif _OLLAMA_NAME.fullmatch(name) and not name.startswith(VLLM):
-        option = f"--{kind} {_ollama_url()}#{name}"
+        option = f"--{kind} {on_ollama(name)}"
         raise InputError(f"{name!r} looks like a model of Ollama. Run `ollama pull {name}`, and use {option}")
     return folder
 
@@ -437,15 +435,6 @@ def _check_gguf(name: str, kind: Kind) -> None:
         )
     if (path := gguf_path(name)) is not None:
         read_gguf(path)
-
-
-def _ollama_url() -> str:
-    """Where Ollama's own client would look."""
-    host = os.environ.get("OLLAMA_HOST", "").strip().rstrip("/").replace("0.0.0.0", "127.0.0.1") or "127.0.0.1"
-    if "://" in host:
-        return host
-    address, _, port = host.rpartition(":")
-    return f"http://{address or '127.0.0.1'}:{port}" if port.isdecimal() else f"http://{host}:{OLLAMA_PORT}"
 
 
 def has_embedded(kind: Kind) -> bool:

@@ -94,10 +94,6 @@ class LlamaEngine(OpenAIEngine):
         """llama.cpp cannot parse the calls of the local model, although its template takes tools."""
         return not self._is_local and "tools" in self._server.model.chat_template
 
-    @property
-    def reasons(self) -> bool:
-        return self.does_reason(SamplingParams())
-
     def does_reason(self, params: SamplingParams, *, system: str | None = None) -> bool:
         """As the chat template says, unless it has a switch and the user has turned that."""
         template = self._server.model.chat_template
@@ -206,10 +202,6 @@ def prepare(gguf: str | None = None) -> Path:
     model = _model(gguf)
     _placement(model)
     return model.path
-
-
-def has_gpu() -> bool:
-    return find_gpu() is not None
 
 
 def running_server(gguf: str | None = None) -> LlamaServer:

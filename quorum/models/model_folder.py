@@ -12,6 +12,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from quorum.errors import InputError
 from quorum.models.llama_cpp.names import gguf_path
+from quorum.models.names import on_ollama
 from quorum.samples.fields.parse import first_fault
 from quorum.samples.write import atomic_file
 
@@ -117,17 +118,20 @@ def check_hub_model(name: str) -> None:
     from huggingface_hub import HfApi, try_to_load_from_cache
     from huggingface_hub.errors import HfHubHTTPError, HFValidationError, RepositoryNotFoundError
 
+    hint = "" if "/" in name or " " in name else f" To sample from a model of Ollama, write {on_ollama(name)}"
     try:
         if try_to_load_from_cache(name, "config.json") is None:
             HfApi().model_info(name, timeout=10)
     except (RepositoryNotFoundError, HFValidationError) as error:
-        raise InputError(f"no model named {name!r} was found locally or on Hugging Face. Check the name.") from error
+        raise InputError(
+            f"no model named {name!r} was found locally or on Hugging Face. Check the name.{hint}"
+        ) from error
     except HfHubHTTPError:
         return  # the hub is busy, for example; downloads try again
     except Exception as error:  # the type depends on the HTTP library
         raise InputError(
             f"no model named {name!r} was found locally, and Hugging Face can't be reached. Check the name and the "
-            "network."
+            f"network.{hint}"
         ) from error
 
 

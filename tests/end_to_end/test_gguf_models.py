@@ -31,7 +31,8 @@ PADDING = {"general.description": " " * 25_000_000}  # the hub's client writes t
 def own_folders(tmp_path, monkeypatch):
     for variable in ("XDG_CACHE_HOME", "XDG_STATE_HOME", "HF_HOME"):
         monkeypatch.setenv(variable, str(tmp_path / variable))
-    monkeypatch.delenv("HF_HUB_CACHE", raising=False)
+    for variable in ("HF_HUB_CACHE", "OLLAMA_HOST"):
+        monkeypatch.delenv(variable, raising=False)
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     monkeypatch.setenv("QUORUM_THREADS", "1")
 
@@ -211,6 +212,7 @@ def test_uses_a_file_in_the_cache_of_the_hub(tmp_path):
     ("name", "fault", "message"),
     [
         ("owner/other-GGUF:Q4_0", None, "no repository owner/other-GGUF"),
+        ("llama3.2", None, "model of Ollama, write http://127.0.0.1:11434#llama3.2"),
         ("owner/tiny-GGUF:Q4_0", None, "Available: F32, Q4_K_M"),
         ("owner/tiny-GGUF", "gated", "set HF_TOKEN"),
         ("owner/tiny-GGUF", "damaged", "not the file that was expected"),
