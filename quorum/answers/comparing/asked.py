@@ -10,6 +10,7 @@ from itertools import permutations
 from quorum.answers.comparing.choices import as_choice, choice_texts
 from quorum.answers.comparing.copies import COPY, FORMULA, leaves_work_undone
 from quorum.answers.comparing.differences import says_something_else
+from quorum.answers.comparing.echoes import without_echo
 from quorum.answers.comparing.keys import canonical, key_of, syntax_tree
 from quorum.answers.comparing.numeric import INTEGER_LETTERS
 from quorum.answers.comparing.puzzles import INTEGER, graded_puzzle
@@ -20,7 +21,7 @@ from quorum.answers.parsing.lexer import UNIT_LETTERS, tokenize
 from quorum.answers.parsing.names import is_name, items, sides
 from quorum.answers.parsing.notations import as_in, asked_base, in_base
 from quorum.answers.parsing.scales import scales_in
-from quorum.answers.parsing.units import MEANINGFUL, moment_key
+from quorum.answers.parsing.units import moment_key
 from quorum.answers.policy import Policy
 
 _MAX_REWRITTEN = 500  # characters
@@ -62,7 +63,7 @@ def _finished(expected: str, problem: str) -> str:
 def _in_asked_form(answer: str, problem: str, expected: str | None) -> str:
     answer = _with_separators_decided(answer, problem, expected)
     if expected and max(len(answer), len(expected)) <= _MAX_REWRITTEN:
-        answer = _without_asked_words(answer, problem)
+        answer = without_echo(answer, problem, expected)
         answer = _as_code_list(_as_rounded(answer, problem, expected), problem, expected)
     if (
         expected
@@ -94,7 +95,11 @@ def _in_asked_form(answer: str, problem: str, expected: str | None) -> str:
         return answer
     if (word := _WORD.fullmatch(answer)) and _WORD.fullmatch(expected) and _ASKS_LETTERS.search(problem):
         return f"the letters {word[1].lower()}"  # as words, since the order of factors would not count
-    return _renamed(_in_scale_of(_as_hour(answer, problem, expected), problem, expected), problem, expected)
+    return _renamed(
+        _in_scale_of(_as_hour(_as_ratio_or_time(answer, problem), problem, expected), problem, expected),
+        problem,
+        expected,
+    )
 
 
 _LIKE_THOUSANDS = re.compile(r"-?\d{1,3}(?:,[1-9]\d\d)+")
@@ -122,31 +127,6 @@ def _with_separators_decided(answer: str, problem: str, expected: str | None) ->
     if expected is None:
         return converted if _SHOWS_SEPARATORS.search(problem) else answer
     return answer if key_of(answer) == key_of(as_in(expected, problem)) else converted
-
-
-_WITH_WORDS = re.compile(r"((?:\\?\$)?-?\d[\d,]*(?:\.\d+)?(?:\\?%)?)(?:\s|\\[ ,;]|\\text\{)+([A-Za-z][A-Za-z ]*)\}?")
-_RELATING = frozenset("than to from if not no or and remainder plus minus".split())
-_OPPOSITES = (
-    *(("more", "less"), ("more", "fewer"), ("increas", "decreas"), ("profit", "loss"), ("gain", "los")),
-    *(("north", "south"), ("east", "west"), ("above", "below"), ("left", "right"), ("before", "after")),
-)
-_QUESTION = re.compile(r"[^.?!]{1,300}\?|(?:find|calculate|compute|determine)\b[^.?!]{1,300}", re.IGNORECASE)
-
-
-def _without_asked_words(answer: str, problem: str) -> str:
-    """`3 more pens` is 3 after "How many more?". After "More or less, and by how many?", the word is an answer too."""
-    found = _WITH_WORDS.fullmatch(answer)
-    words = set(found[2].lower().split()) if found else set()
-    if found is None or not words & MEANINGFUL or words & _RELATING:
-        return answer
-    question = " ".join(_QUESTION.findall(problem[-_MAX_REWRITTEN:])).lower()
-    if any(all(f" {word}" in question for word in pair) for pair in _OPPOSITES):
-        return answer
-    asked = set(re.findall("[a-z]+", question))
-    if not words & MEANINGFUL <= asked:
-        return answer
-    rest = " ".join(word for word in found[2].split() if word.lower() not in MEANINGFUL)
-    return rf"{found[1]} \text{{ {rest}}}" if rest else found[1]
 
 
 _ASKS_ROUNDED = re.compile(
@@ -398,6 +378,17 @@ def _with_last_letter_decided(answer: str, problem: str) -> str:
 
 _ASKS_TIME = re.compile(r"\b(?:what|which) (?:time|hour)\b|\btime of day\b", re.IGNORECASE)
 _HOUR = re.compile(r"\d{1,2}")
+_TWO_PARTS = re.compile(r"(\d{1,9})(?: to |:)(\d{1,9})")
+_ASKS_RATIO = re.compile(r"\b(?:ratio|odds)\b", re.IGNORECASE)
+_HALF_OF_DAY = re.compile(r"\\text\{\s*([ap]\.?m\.?)\}", re.IGNORECASE)
+
+
+def _as_ratio_or_time(answer: str, problem: str) -> str:
+    r"""`10:15` and "3 to 4" are ratios, and `2 \text{ pm}` is a time, if the problem asks for that."""
+    parts = _TWO_PARTS.fullmatch(answer)
+    if (parts or _HALF_OF_DAY.search(answer)) and _ASKS_TIME.search(problem):
+        return _HALF_OF_DAY.sub(r" \1", answer)
+    return f"{parts[1]}/{parts[2]}" if parts and _ASKS_RATIO.search(problem) else answer
 
 
 def _as_hour(answer: str, problem: str, expected: str) -> str:

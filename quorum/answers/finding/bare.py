@@ -8,10 +8,10 @@ from quorum.answers.parsing.numbers import FUNCTION, LONGEST_ANSWER
 from quorum.answers.parsing.words import is_word
 
 _IN_TEXT = re.compile(r"\$?\\(?:text|textbf|mbox)\{[A-Za-z]{1,30}\}\$?")
-_NAME = re.compile(r"[A-Z][a-z]{2,30}")
+_NAME = re.compile(r"[A-Z][a-z]{2,30}|[a-z]")
 _COMMAND = re.compile(r"\\(?:text\w*|math[a-z]+|mbox|operatorname|begin|end)\s?\{[^{}]*\}|\\[A-Za-z]+")
 _LETTERS = re.compile(r"[^\W\d_α-ω²³]{2,}")
-_MATHEMATICS = re.compile(r"[\d\\+*^=<>α-ω]|\b[A-Za-z](?: ?[-−,] ?| / )[A-Za-z]\b|\A[a-z]\Z")
+_MATHEMATICS = re.compile(r"[\d\\+*^=<>α-ω]|\b[A-Za-z](?: ?[-−,] ?| / )[A-Za-z]\b")
 _SIGN_BEFORE = re.compile(r"(?:[\d({^/*+-]|[-+*/=] )\Z")
 _SIGN_AFTER = re.compile(r"[)}^/*+]| [-+*/] ")
 _START = re.compile(r"[\w\\$({\[|.√-]")

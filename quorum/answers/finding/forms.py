@@ -68,12 +68,14 @@ _ASKS_WORDS = re.compile(
 )
 _ASKS_AMOUNT = re.compile(r"\bhow (?:many|much|long|far|old)\b|[$=]", re.IGNORECASE)
 _ASKS_SEVERAL = re.compile(
-    r"\b(?:(?:find|determine|list|enter) all|separated by commas)\b|\(a\).{1,400}\(b\)|\?.{1,400}\?"
+    r"\b(?:(?:find|determine|list|enter) all|separated by commas)\b|\(a\).{1,400}\(b\)"
+    r"|\?(?!\s*(?:can|could) you\b).{1,400}\?"
     r"|(?:\A|[.,:\n]\s?)(?:find|determine|compute|calculate|give|what (?:is|are)) "
     r"(?:(?! of | between | if | when | for )[^.?]){1,80} and (?![^?]{0,400}\. [^?]{0,400}\?)"
     r"|\b(?:find|determine|what are) (?:the|both|all)(?: \w+){0,2} (?:roots|solutions|values|zeros)\b",
     re.IGNORECASE | re.DOTALL,
 )
+_ASKS_TOTAL = re.compile(r"\ball\b[^?]{1,200}\b(?:give|enter|submit|report) (?:only )?their (?:sum|product)\b", re.I)
 _ALTERNATIVES = re.compile(r"\b(?:[A-Za-z]+, ){0,4}[A-Za-z]+,? or (?:an? )?[A-Za-z]+(?=[?.:])")
 _PROPERTIES = {"the parity of": ["even", "odd"], "the sign of": ["positive", "negative"]}
 _ASKS_NUMBER = re.compile(r"\b(?:how|what|find|compute|calculate|count|probability|number of)\b", re.IGNORECASE)
@@ -102,7 +104,8 @@ def asked_form(problem: str) -> Form:
     elif not _ASKS_AMOUNT.search(question):
         kinds: dict[Kind, re.Pattern[str]] = {"date": _ASKS_DATE, "letter": _ASKS_LETTER, "words": _ASKS_WORDS}
         kind = next((name for name, pattern in kinds.items() if pattern.search(question)), kind)
-    return Form(kind, None if _ASKS_SEVERAL.search(question) else 1)
+    has_parts = _ASKS_SEVERAL.search(question) and not _ASKS_TOTAL.search(question)
+    return Form(kind, None if has_parts else 1)
 
 
 def form_of(expected: str) -> Form:

@@ -4,6 +4,7 @@ import re
 from functools import lru_cache
 from typing import NamedTuple
 
+from quorum.answers.comparing.keys import key_of
 from quorum.answers.finding.bare import is_bare_answer
 from quorum.answers.finding.boxes import Box, find_boxes, find_tags
 from quorum.answers.finding.conclusion import last_value, repeated_result
@@ -34,6 +35,7 @@ _FORMATTING = re.compile(r"</?(?:b|i|u|em|strong|span|font|mark|p|div|code)(?:\s
 _WORD = re.compile(r"(?<!\S)[A-Za-z']{2,30}(?=[\s.,;:!?]|\Z)")
 _CALCULATION = re.compile(r"\d ?[-+*/×÷x] ?[$(]?\d[^=\n]{0,80}=\Z")
 _AMOUNT = re.compile(r"\$?\d[\d,]*(?:\.\d+)?")
+_PLAIN_NUMBER = re.compile(r"(?:[-\d./{}]|\\[dt]?frac){1,40}")  # no unit or name that could tell two parts apart
 _MAX_TAG_WORDS = 5  # in a tag; more are a solution
 _SURE_WORDS = ("onfiden", "ertain", " sure")
 _CONFIDENCE = re.compile(
@@ -243,6 +245,8 @@ def _is_remark(text: str, box: Statement, statement: Statement) -> bool:
 @lru_cache(maxsize=256)  # the samples of a problem share their answers
 def _boxed_answer(contents: tuple[str, ...]) -> str | None:
     tidied = [tidy(content) for content in contents]
+    if len(contents) == 2 and all(map(_PLAIN_NUMBER.fullmatch, contents)) and len(set(map(key_of, contents))) == 1:
+        return tidied[0]  # one value, written twice
     return tidy(first_form(", ".join(content for content in tidied if content is not None)))
 
 

@@ -107,7 +107,7 @@ _BEFORE = re.compile(
 )
 _AFTER = re.compile(
     r"\s(?:or|and)\s(?:more|less|fewer|greater|higher|lower|larger|smaller|above|below|over|under)\b|\sat\s(?:least|most)\b|\s(?:plus|minus|times)\s(?![\d$(\\])|\s(?:more|less|fewer)\sthan\b"
-    r"|\sto\s\$?\d[\d,.]*\b(?!:)"
+    r"|\sto\s\$?\d[\d,.]*\b(?!:|\s(?:decimal|significant|places?\b|[ds]\.?[pf]\b))"
     r"|\s(?:oder|ou|o|eller|of|или)\s(?:mehr|weniger|plus|moins|más|menos|mais|più|meno|meer|minder|больше|более|меньше)\b"
     r"|\s?[^\W\d_]{0,3}(?:以上|以下|未満|未满|以内|이상|이하|미만|초과)",
     re.IGNORECASE,

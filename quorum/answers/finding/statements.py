@@ -312,7 +312,8 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
     if value is not None and (result := _result_in_sentence(text, marker, payload, value.end)):
         return _Read(result)
     if value is not None and not (marker.kind == "letter" and _continues(payload, value.end)):
-        return _Read(value.content, certain=not _is_hypothetical(text, marker, floor))
+        is_question = payload.startswith("?", value.end)
+        return _Read(value.content, certain=not (is_question or _is_hypothetical(text, marker, floor)))
     if marker.kind in ("letter", "roots", "of", "mathematics") or value is not None:
         return None
     return _read_prose(text, marker, payload)

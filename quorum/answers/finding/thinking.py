@@ -40,7 +40,7 @@ _PROMPT = re.compile(
 _PROMPT_END = re.compile(rf"(?:{REPLY_HEADER.pattern})(?:\s*<\|im_start\|>think\b)?|\n(?:assistant|model)\n")
 _INSTRUCTION = re.compile(
     r"\b(?:e\.g\.|for example|like (?:this|so)|format|(?:end|finish|close|conclude)(?: \w+){0,2} with"
-    r"|your (?:final )?(?:answer|response))"
+    r"|your (?:final )?(?:answer|response)(?! is\b))"
     r"|(?:^|[.:,!]\s|\b(?:please|and|then|must|should) )(?:put|write|give|place|enclose|wrap|state|present|provide"
     r"|reply|respond|answer|return|output|report|use)\s[^.=\n]{0,80}(?:box|<answer>|####|answer is)"
     r"|\A[^\d=]*\\boxed\{(?:[^\W\d]|[<\[])[^\d=]*\Z",  # in any language, a box with a word before any work
