@@ -6,7 +6,7 @@ from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from threading import Lock
-from typing import Any, cast
+from typing import Any, ClassVar, cast
 
 from quorum.errors import InputError, explained_imports
 from quorum.loading import by_name as load
@@ -40,6 +40,7 @@ class Solver(SolverOptions):
 
     generator: str | Sampler = load.EMBEDDED
     evaluator: str | Evaluator | None = None
+    _shows_token_probs: ClassVar[bool] = True
     _lock: Lock = field(default_factory=Lock, init=False, repr=False)
 
     def solve(self, question: str | Problem) -> SolvedProblem:
@@ -96,8 +97,15 @@ class Solver(SolverOptions):
             prompt=asked.prompt,
             calibrations=models.calibrations,
             notes=(*filter(None, [asked.note]), *models.notes),
+            shows_token_probs=self._shows_token_probs,
         )
         return models, how
+
+
+class CommandSolver(Solver):
+    """The solver of `quorum solve`, which prints no token probabilities."""
+
+    _shows_token_probs = False
 
 
 def problem_solver(of: Solver) -> solver.ProblemSolver:

@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
-    from quorum.api.solving import Solver
+    from quorum.api.solving import CommandSolver
     from quorum.models.speed import DEFAULT_N
     from quorum.runs.shards import ShardedFile
     from quorum.samples.output import names_format, write_table
@@ -67,7 +67,7 @@ def run(args: argparse.Namespace) -> int:
     if args.input is not None:
         check_not_read([args.input], args.output)
     args.json = args.json or (args.output is not None and names_format(args.output) and not _began_as_text(args))
-    solver = Solver.from_dict(vars(args) if args.config is None else _configured(args))
+    solver = CommandSolver.from_dict(vars(args) if args.config is None else _configured(args))
     if args.tolerance is not None:
         solver = replace(solver, policy=replace(solver.policy, tolerance=args.tolerance))
     failures: list[str] = []

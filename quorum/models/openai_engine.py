@@ -46,7 +46,7 @@ class OpenAIEngine(BaseSampler):
         is_managed: Quorum has started the server, so the user gets no advice on its options.
     """
 
-    has_slots = draws_in_tasks = has_server = forwards = calls_tools = True
+    has_slots = draws_in_tasks = has_server = forwards = True
     is_managed = False
 
     def __init__(
@@ -73,6 +73,10 @@ class OpenAIEngine(BaseSampler):
     def is_up(self) -> bool:
         """Whether at least one server is reachable now."""
         return any(run_all(server.is_up() for server in self._pool.servers))
+
+    @property
+    def calls_tools(self) -> bool:
+        return True
 
     @property
     def chat(self) -> bool:

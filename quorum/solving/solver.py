@@ -35,7 +35,8 @@ from quorum.reranking.choose import Choice, choose_answer
 from quorum.reranking.clusters import Order, largest_clusters
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.recalculation import recalculated
-from quorum.reranking.scoring import CachedScorer
+from quorum.reranking.scoring import CachedScorer, CandidateEvaluator
+from quorum.reranking.selector import SELECTORS, HasSelector
 from quorum.reranking.stopping.rules import LIVE_RULES, StopRule, parse_rule
 from quorum.reranking.strategies import VOTE
 from quorum.seeds import sample_seed
@@ -77,6 +78,8 @@ class ProblemSolverConfig(SelectorOptions):
         run_code: see `WithPython`.
         recalculate: see `recalculated`.
         method, rounds: see `find_method`.
+        shows_token_probs: the caller may read the candidates' token probabilities. If nothing does, a server is spared
+            the work.
     """
 
     num_samples: int
@@ -92,6 +95,7 @@ class ProblemSolverConfig(SelectorOptions):
     recalculate: bool | None = False
     method: str | None = None
     rounds: int | None = None
+    shows_token_probs: bool = True
 
     @classmethod
     def of(cls, options: SolverOptions, **of_models: Any) -> Self:
@@ -153,6 +157,9 @@ class ProblemSolver:
         check_method(method, num_rounds, options=options, stop=options.stop)
         if options.run_code:
             options = replace(options, prompt=options.prompt.for_python())
+        is_reranked = isinstance(evaluator, CandidateEvaluator | HasSelector) or options.strategy in SELECTORS
+        if not options.shows_token_probs and not is_reranked:
+            options = replace(options, params=replace(options.params, num_alternatives=0))
         self._sampler, self._evaluator, self._options, self._method = sampler, evaluator, options, method
         self._writer = WithPython(sampler) if options.run_code else sampler
         self._rounds = Rounds(

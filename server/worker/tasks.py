@@ -44,6 +44,7 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     options = ProblemSolverConfig.of(
         asked, params=params, prompt=models.prompt, calibrations=models.calibrations, notes=models.notices
     )
+    options = replace(options, shows_token_probs=False)
     if chat := fields.get("conversation"):
         options = with_chat(options, chat, question=fields["question"], generator=models.sampler)
     with refusing():
