@@ -169,6 +169,7 @@ _SUBJECT = re.compile(
 _WRITTEN_OUT = re.compile(r"\s{0,3}(?:[^\W\d_]{1,20}\s){0,3}(?:[-+*/x×÷=]|\\times|\\div)\s{0,3}[$\d(\\]")
 _OWN_QUESTION = re.compile(r"[^?\n]{1,60}\?\s+(?=\S)")  # 10 or 12? 12.
 _COUNTED = re.compile(r"\b(?:[Ff]or|[Ww]ith|has|gets|got)\s\d{1,9}\s\Z")  # for 4 correct answers
+_WITHDRAWN = re.compile(r"\?\s{0,2}No[.,:!]")  # "The answer is 10? No."
 _OPEN_QUOTE = re.compile(r"(?<![^\s:*])'(?:[^'\n]|(?<=\w)'(?=\w))*\Z")
 _QUOTE_REACH = 200  # characters
 _LIST = re.compile(r"\s{0,4}1[.)]\s")
@@ -312,8 +313,8 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
     if value is not None and (result := _result_in_sentence(text, marker, payload, value.end)):
         return _Read(result)
     if value is not None and not (marker.kind == "letter" and _continues(payload, value.end)):
-        is_question = payload.startswith("?", value.end)
-        return _Read(value.content, certain=not (is_question or _is_hypothetical(text, marker, floor)))
+        is_withdrawn = _WITHDRAWN.match(payload, value.end)
+        return _Read(value.content, certain=not (is_withdrawn or _is_hypothetical(text, marker, floor)))
     if marker.kind in ("letter", "roots", "of", "mathematics") or value is not None:
         return None
     return _read_prose(text, marker, payload)
