@@ -13,6 +13,7 @@ from tests.chat_server import ChatServer, serving
 from tests.processes import HANGS_S
 
 QUESTIONS = [f"What is {number} plus 0?" for number in range(4)]
+DELIVERY = {"stream", "stream_options", "logprobs", "top_logprobs"}
 OPTIONS = [
     *("--max-tokens", "100000", "--temperature", "0.9", "--top-p", "0.8", "--top-k", "0", "--min-p", "0.05"),
     *("--presence-penalty", "1.5", "--system", "Be brief.", "--prompt", "Solve: {problem}", "--seed", "7"),
@@ -29,10 +30,10 @@ def planned(model, *options):
 
 
 def taken(model):
-    """The requests for the first question, by seed. Whether a reply is streamed does not change it."""
+    """The requests for the first question, by seed, without the fields that leave the text as it is."""
     bodies = [body for body in model.asked if QUESTIONS[0] in body["messages"][-1]["content"]]
     model.asked.clear()
-    return {body["seed"]: {name: body[name] for name in body.keys() - {"stream", "stream_options"}} for body in bodies}
+    return {body["seed"]: {name: body[name] for name in body.keys() - DELIVERY} for body in bodies}
 
 
 @pytest.mark.parametrize(
