@@ -155,7 +155,7 @@ def read_solutions(
     on_estimate: Callable[[float], None] | None = None,
 ) -> ReadSolutions:
     """Read solutions with a frozen model, except for problems whose values are in the folder already."""
-    loaded = load_model(model, device=device)
+    loaded = load_model(model, device=device, has_precision_option=False)
     name = full_name(loaded.name)
     path = existing_folder(model)
     # The weights in a folder may have changed since the last call.

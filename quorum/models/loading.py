@@ -326,6 +326,7 @@ def load_model(
     dtype: str = "auto",
     kind: Kind | None = None,
     factory: Any = AutoModelForCausalLM,
+    has_precision_option: bool = True,
 ) -> LoadedModel:
     """Load a model from a folder or from the hub.
 
@@ -336,6 +337,7 @@ def load_model(
             is fp32, or bf16 if the weights are stored in bf16 and the CPU has instructions for it.
         kind: the intended use. A model trained for the other use is rejected.
         factory: the class of transformers that loads the model.
+        has_precision_option: the user can choose `dtype`, so an error may advise another.
 
     Raises:
         InputError: the model does not exist, has no safetensors weights, lacks some, or was trained for the other use,
@@ -360,7 +362,7 @@ def load_model(
     if dtype == "auto" and on_cpu:
         dtype = "bf16" if config.dtype == torch.bfloat16 and cpu_has_bf16() else "fp32"
     if on_cpu:
-        _check_fits(name, config, dtype)
+        _check_fits(name, config, dtype, kind=kind, may_halve=has_precision_option)
     tokenizer = load_tokenizer(name, needs_end=writes_text)
     with _without_mapping() if on_cpu else contextlib.nullcontext():
         model = read_weights(factory, name, dtype=DTYPES.get(dtype, "auto"))
@@ -378,7 +380,7 @@ def load_model(
     )
 
 
-def _check_fits(name: str, config: Any, precision: str) -> None:
+def _check_fits(name: str, config: Any, precision: str, *, kind: Kind | None, may_halve: bool) -> None:
     """Refuse a model that the system would kill while it loads, and say what would fit."""
     if getattr(config, "quantization_config", None):
         return
@@ -389,13 +391,17 @@ def _check_fits(name: str, config: Any, precision: str) -> None:
     text, available = config.get_text_config(), available_bytes()
     size += 0 if getattr(config, "tie_word_embeddings", True) else text.vocab_size * text.hidden_size
     per_weight = PEAK_SHARE * DTYPES[precision].itemsize
-    if size * per_weight > available:
-        halved = "--precision bf16, " if precision == "fp32" and size * per_weight / 2 <= available else ""
-        raise InputError(
-            f"{name}: its {size / 1e9:.1f} billion weights need {size * per_weight / GIB:.1f} GiB in {precision}, and "
-            f"{available / GIB:.1f} GiB are free. Use {halved}a model of at most {available / per_weight / 1e9:.1f} "
-            "billion, or --generator local, which needs 3 GiB."
-        )
+    if size * per_weight <= available:
+        return
+    choices = [f"a model of at most {available / per_weight / 1e9:.1f} billion"]
+    if may_halve and precision == "fp32" and size * per_weight / 2 <= available:
+        choices.insert(0, "--precision bf16")
+    if kind == "generator":
+        choices += ["a GGUF file of this model", "--generator local, which needs 3 GiB"]
+    raise InputError(
+        f"{name}: its {size / 1e9:.1f} billion weights need {size * per_weight / GIB:.1f} GiB in {precision}, and "
+        f"{available / GIB:.1f} GiB are free. Close other programs, or use {', or '.join(choices)}."
+    )
 
 
 @contextlib.contextmanager

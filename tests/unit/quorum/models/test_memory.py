@@ -8,6 +8,7 @@ import torch
 from transformers import AutoConfig, AutoModelForCausalLM
 
 from quorum.errors import InputError
+from quorum.evaluator.probe.train import read_solutions
 from quorum.models import loading, memory
 from tests.tiny_models import save_tiny_model
 
@@ -41,15 +42,27 @@ def test_the_peak_is_at_most_a_fifth_above_the_weights(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("bytes_per_weight", "remedy"), [(3, "Use --precision bf16, a model of"), (2, "Use a model of")]
+    ("bytes_per_weight", "use", "remedy"),
+    [
+        (3, {"kind": "generator"}, "use --precision bf16, or a model of .*, or a GGUF file .*, or --generator local"),
+        (2, {"kind": "evaluator"}, r"use a model of at most 0.0 billion\.$"),
+    ],
 )
-def test_a_model_that_does_not_fit_is_refused_before_it_loads(bytes_per_weight, remedy, tmp_path, monkeypatch):
+def test_a_model_that_does_not_fit_is_refused_before_it_loads(bytes_per_weight, use, remedy, tmp_path, monkeypatch):
     folder = str(save_tiny_model(tmp_path))
     available = bytes_per_weight * loading.load_model(folder).model.num_parameters()
     monkeypatch.setattr(loading, "available_bytes", lambda: available)
     monkeypatch.setattr(loading, "read_weights", None)
     with pytest.raises(InputError, match=remedy):
-        loading.load_model(folder, device="cpu", dtype="fp32")
+        loading.load_model(folder, device="cpu", dtype="fp32", **use)
+
+
+def test_training_a_probe_advises_no_option_that_it_lacks(tmp_path, monkeypatch):
+    folder = str(save_tiny_model(tmp_path))
+    available = 3 * loading.load_model(folder).model.num_parameters()
+    monkeypatch.setattr(loading, "available_bytes", lambda: available)
+    with pytest.raises(InputError, match=r"Close other programs, or use a model of at most 0.0 billion\.$"):
+        read_solutions([], folder, tmp_path / "values", device="cpu")
 
 
 def test_a_container_has_its_own_limit(tmp_path, monkeypatch):
