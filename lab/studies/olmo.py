@@ -2,11 +2,11 @@
 
     python -m lab.studies.olmo [--record samples.jsonl]
 
-The model is OLMo-2-0425-1B-Instruct, in a GGUF file that llama.cpp's `convert_hf_to_gguf.py --outtype q8_0` wrote.
-These commands make the samples. Their texts are recorded, and graded again for each table.
+These commands make the samples, in PyTorch. Their texts are recorded, and graded again for each table.
 
     quorum data gsm8k --split test --limit 100 -o problems.jsonl
-    quorum sample problems.jsonl --generator olmo-2-1b-Q8_0.gguf --n 4 --temperature 0.7 -o samples.jsonl
+    quorum sample problems.jsonl --generator allenai/OLMo-2-0425-1B-Instruct --precision fp32 --n 4 \\
+        --temperature 0.7 -o samples.jsonl
 """
 
 import argparse
