@@ -27,7 +27,12 @@ def open_readings(named: Found, given: Mapping[str, str]) -> list[Guess]:
 
 
 def side_by_side(head: Head, found: Sequence[Guess]) -> list[Guess]:
-    """The columns with the solutions of several models, as samples of the same problems."""
+    """The columns with the solutions of several models, as samples of the same problems.
+
+    Columns with grades of their own are separate runs or stages.
+    """
+    if any(reading.is_confirmed for reading in found):
+        return []
     alike = {
         column.name: None
         for reading in found

@@ -118,6 +118,7 @@ def readings(head: Head, given: Mapping[str, str]) -> list[Guess]:
         others = [c for c in columns if (own and c.path == own.path) or not JUDGE.search(c.name.lower())]
         if own or any(c.is_long and c.is_named(MODEL) for c in others):  # a judge may quote the reference
             columns = others
+        columns = [c for c in columns if len(c.filled) > 1 or (own and c.path == own.path)]  # no setting of a run
         columns = [c for c in columns if widest(c, columns, head) is c]
         columns = sorted(columns, key=lambda c: -points_by_name(c) - c.prose + asks(c))[:MAX_SOLUTIONS]
     found = [reading for column in columns for reading in _Solutions(head, column, given, named).readings()]
@@ -346,7 +347,7 @@ class _Solutions:
         """Whether names speak for a reference that few answers equal, as those of a weak model do."""
         reference, has_hits = fit.reference, any(fit.hits)
         is_written = self.column.is_long and self.column.is_named(MODEL)
-        if not fit.is_alike and not (self.is_known and fit.is_known):
+        if not (fit.is_alike or self.column.num_shortened or (self.is_known and fit.is_known)):
             return False
         if not (fit.is_known or fit.has_name):  # the model's own answer would follow its texts
             is_free = reference.is_named(ANSWER) and not reference.is_long and "expected_answer" not in self.named
@@ -409,16 +410,20 @@ class _Solutions:
         ]
         if confirmed:
             return max(confirmed, key=lambda reading: reading.points)
-        if self._may_be_own_answer(fit, problem) or self._may_be_data_sets(fit, problem):
+        if self._may_be_no_reference(fit, problem) or self._may_be_data_sets(fit, problem):
             return None
         return Guess(columns, points, fit.hits)
 
-    def _may_be_own_answer(self, fit: Fit, problem: Column | None) -> bool:
-        """Whether a reference without a telling name may have been extracted from the solutions."""
-        if fit.has_name or fit.is_known or self._differs(problem):
+    def _may_be_no_reference(self, fit: Fit, problem: Column | None) -> bool:
+        """Whether a column without a telling name may be a rating or a count, or extracted from the solutions."""
+        if fit.has_name or fit.is_known:
             return False
-        is_near_copy = fit.is_varied and share(fit.hits) >= NEAR_COPY and not fit.reference.is_named(ANSWER)
-        return is_near_copy or self._is_taken_from_texts(fit.reference, fit.hits)
+        is_answer = fit.reference.is_named(ANSWER)
+        is_evident = self.field == "generation" and (fit.is_varied or self.marked > 0.5)
+        if not (is_answer or is_evident or self.is_known or (fit.is_related and self.column.is_named(ANSWER))):
+            return True
+        is_near_copy = fit.is_varied and share(fit.hits) >= NEAR_COPY and not is_answer
+        return not self._differs(problem) and (is_near_copy or self._is_taken_from_texts(fit.reference, fit.hits))
 
     def _may_be_data_sets(self, fit: Fit, problem: Column | None) -> bool:
         """Whether the texts are nearly all right, and names do not say that a model wrote them."""

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from quorum.samples.detection.known_names import JUDGE, MIN_ANSWERS, MODEL, has_parts
 from quorum.samples.detection.view import MAX_VARYING, Column, share
 from quorum.samples.fields.columns import GRADE_WORDS, NAMES, TEXT, plain_name
+from quorum.samples.fields.paths import ELEMENTS
 
 GOLD = re.compile(
     r"gold|(?<![a-z])(?:gts?|refs?)(?![a-z])|ground|truth(?!ful)|referen|target|expect(?!ation)|standard|official|oracle|^want(?:ed)?$|dataset_(?:ans|sol)|(?:answer|solution)_(?:from_)?dataset|标准|参考"
@@ -20,8 +21,9 @@ _GRADE = re.compile(
     r"correct(?!ion)|grad|pass|(?<![a-z])(?:acc|em|ok|tf|r)(?![a-z])|accura|label|verdict|judg|match|right|succe|solved|score|reward|result|equal|equiv|hit|verif|eval|check|true_false|正确"
 )
 _OTHER_FLAG = re.compile(
-    r"format|maj|vot|consis|agree|any|pass(?:@|_at|_k)|best|length|trunc|incorrect|wrong|extract(?:ed|ion)|pars|box|has_|validator"
+    r"format|maj|vot|consis|agree|any|pass(?:@|_at|_k)|best|length|trunc|extract(?:ed|ion)|pars|box|has_|validator"
 )
+_INVERTED = re.compile(r"incorrect|wrong")
 _CONTAINER = re.compile(r"(?:eval|check)[^.]*_(?:meta|info|stats|config)[^.]*|meta[^.]*")  # of all kinds of facts
 QUESTION = re.compile(r"question|problem|prompt|query|input|user|task|example|instruct|statement|^q$|问题|题目")
 ID = re.compile(r"(?<![a-z])(?:u?u?id|qid|pid|idx|index|key|no|i|num|number|name)$|problem|question|task")
@@ -65,7 +67,9 @@ def is_from_model(column: Column) -> bool:
 def is_flag(column: Column) -> bool:
     """Whether a column may say which samples are correct."""
     is_about = is_named_grade(column) or _GRADE.search(_CONTAINER.sub("", column.name.lower()))
-    return bool(is_about) and can_be_grades(column) and (column.has_grades or column.has_yes_or_no)
+    if not is_about or column.is_named(_INVERTED) or not can_be_grades(column):
+        return False
+    return column.has_grades or column.has_yes_or_no
 
 
 def can_be_grades(column: Column) -> bool:
@@ -77,12 +81,14 @@ def can_be_grades(column: Column) -> bool:
 
 def is_named_grade(column: Column) -> bool:
     """Whether the name of a column speaks of grades, or its values do, as "Correct" and "Wrong"."""
-    return column.is_named(_GRADE) or all(text.strip().lower() in GRADE_WORDS for text in column.texts if text)
+    is_named = column.is_named(_GRADE) and not column.is_named(_INVERTED)
+    return is_named or all(text.strip().lower() in GRADE_WORDS for text in column.texts if text)
 
 
 def can_be_answers(column: Column) -> bool:
     """Whether each sample has a short value that is no grade, no fact, no vote and not the data set's."""
-    if column.is_named(_VOTED) or column.is_named(FACT) or is_gold(column):
+    is_vote = column.is_named(_VOTED) and column.path[-1] != ELEMENTS  # unlike a list of `votes`
+    if is_vote or column.is_named(FACT) or is_gold(column):
         return False
     return column.is_per_sample and column.is_scalar and not column.has_grades and column.prose < 0.5
 
