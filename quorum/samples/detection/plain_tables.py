@@ -312,8 +312,8 @@ class PlainTable:
     def _inferred(self, reading: Guess, named: Found) -> tuple[TableLayout, list[str]] | None:
         """The layout of a confirmed reading, with a note that says what was read; None if it does not work."""
         fields = self._fields(reading)
-        is_new = fields.keys() - {"symbolic_correct"}
-        if not is_new or not any(self.tried(fields)):
+        working = self._working(fields) if fields.keys() - {"symbolic_correct"} else None
+        if working is None or not self._is_usable(self.trial(self.columns_of(working[2]))):
             return None
         found = self._named({**self.given, **fields})
         if (better := self._better_way(found)) and (advice := list(self.tried(fields | better[0].fields))):
@@ -363,28 +363,37 @@ class PlainTable:
 
     def tried(self, fields: Mapping[str, str]) -> Iterator[Advice]:
         """The advice to add these fields, with any further options that they need; nothing if they do not work."""
-        table = replace(self, options=replace(self.options, fields={**self.given, **fields}))
-        try:
-            found = table._named(table.given)
-            question = table._question(found)
-            if question and not question.startswith(_NO_PROBLEMS):
-                return
-            layout, _ = table._checked(found)
-            if self.options.need_answers and table._is_doubtful(found):  # the command would ask again, or differ
-                fields = {**fields, **table._settling(found)}
-        except ValueError:
+        if (working := self._working(fields)) is None:
             return
-        trial, options = Trial(layout, self.head.records, options=self.options), self.options
-        if not (trial.has_solutions and trial.is_consistent) or trial.num_bad > MAX_BAD * len(self.head.records):
+        table, found, layout = working
+        trial = Trial(layout, self.head.records, options=self.options)
+        if not self._is_usable(trial):
             return
-        if options.need_answers and trial.num_unlabelled == trial.num_problems:
-            return
+        if self.options.need_answers and table._is_doubtful(found):  # the command would ask again, or differ
+            fields = {**fields, **table._settling(found)}
         if not all(name.isprintable() and len(name) <= MAX_NAME for name in fields.values()):
             return
         arguments = [part for field, name in fields.items() for part in ("--field", f"{field}={name}")]
         columns = {field: found[field] for field in SHOWN if field in found and found[field].filled}
         examples = ((field, column.name, next(filter(None, column.texts), "")) for field, column in columns.items())
-        yield trial.advice(options, arguments, tuple(examples), is_whole=self.is_whole)
+        yield trial.advice(self.options, arguments, tuple(examples), is_whole=self.is_whole)
+
+    def _working(self, fields: Mapping[str, str]) -> tuple["PlainTable", Found, TableLayout] | None:
+        """The table with further fields, its columns and its layout; None if it would be refused."""
+        table = replace(self, options=replace(self.options, fields={**self.given, **fields}))
+        try:
+            found = table._named(table.given)
+            question = table._question(found)
+            if question and not question.startswith(_NO_PROBLEMS):
+                return None
+            return table, found, table._checked(found)[0]
+        except ValueError:
+            return None
+
+    def _is_usable(self, trial: Trial) -> bool:
+        if not (trial.has_solutions and trial.is_consistent) or trial.num_bad > MAX_BAD * trial.num_records:
+            return False
+        return not (self.options.need_answers and trial.num_unlabelled == trial.num_problems)
 
     def _checked(self, found: Found, given: Mapping[str, str] | None = None) -> tuple[TableLayout, list[str]]:
         """The layout without scores that are no evaluator's, and notes on it.

@@ -42,6 +42,7 @@ MIN_SENSITIVITY = 0.9  # a lenient grader still accepts right answers, and a str
 MIN_LENIENT = 0.6  # share of the other samples that such a grader gets right
 MAX_COLUMNS = 8  # of each kind
 MAX_NOTES = 3
+MAX_COMPARED = 400  # samples; of more, about a third are compared
 NUM_PROBED = 40  # samples that tell whether a short column holds answers
 _CHOICE = re.compile(r"option|choice|letter|ans")
 
@@ -125,11 +126,13 @@ class CrossCheck:
             is_whole: whether the file has no more records.
         """
         found: dict[int, tuple[SecondOpinion, str]] = {}  # the first opinion with each accuracy
+        size = len(self._samples)
+        more = range(size) if size <= MAX_COMPARED else sorted({*self._rows, *range(0, size, 3)})
         for opinion in self._opinions:
             some = self._pairs(opinion, self._rows)
             if opinion.column is self._found.get("symbolic_correct") or not differ(2 * _net_gain(some), 0, len(some)):
                 continue
-            pairs = self._pairs(opinion, range(len(self._samples)))
+            pairs = self._pairs(opinion, more)
             if len(pairs) >= MIN_PROBLEMS and differ(_net_gain(pairs), 0, len(pairs)):
                 is_all = is_whole and len(pairs) == self._head.num_samples(self._layout.scope)
                 samples = "the samples" if is_all else f"{len(pairs):,} checked samples"

@@ -38,7 +38,7 @@ class Trial:
 
     Attributes:
         scores: of each row, as in the file.
-        num_bad: records that are refused.
+        num_records: records that were tried. `num_bad` of them are refused.
         is_whole: whether all records were tried.
     """
 
@@ -53,9 +53,10 @@ class Trial:
     ) -> None:
         self._options = options
         self.rows, self.scores, self.num_bad = list[Row](), list[float | None](), 0
-        self.is_whole = True
+        self.num_records, self.is_whole = 0, True
         numbering = Numbering()
         for number, record in enumerate(records):
+            self.num_records += 1
             try:
                 found = list(reader.convert(record, Origin(path, number + 1, number, _RAW_SCORES, numbering)))
                 self.rows += [Row.model_validate({**fields, "reward_model_score": None}) for fields in found]
