@@ -118,7 +118,8 @@ def readings(head: Head, given: Mapping[str, str]) -> list[Guess]:
         others = [c for c in columns if (own and c.path == own.path) or not JUDGE.search(c.name.lower())]
         if own or any(c.is_long and c.is_named(MODEL) for c in others):  # a judge may quote the reference
             columns = others
-        columns = [c for c in columns if len(c.filled) > 1 or (own and c.path == own.path)]  # no setting of a run
+        settings = [c for c in columns if len(c.filled) == 1 and len(c.path) > 1 and "problem" not in named]
+        columns = [c for c in columns if c not in settings or (own and c.path == own.path)]
         columns = [c for c in columns if widest(c, columns, head) is c]
         columns = sorted(columns, key=lambda c: -points_by_name(c) - c.prose + asks(c))[:MAX_SOLUTIONS]
     found = [reading for column in columns for reading in _Solutions(head, column, given, named).readings()]
