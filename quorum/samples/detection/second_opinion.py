@@ -108,9 +108,23 @@ class CrossCheck:
             num_lost = sum(ours.is_right and not theirs.is_right for ours, theirs in pairs)
             if len(pairs) < MIN_PROBLEMS or len(added) - num_lost < max(MIN_SAMPLES, MIN_GAP * len(pairs)):
                 continue
+            if self._is_refuted(opinion):
+                continue
             if opinion.may_overrule or share(ours.is_clearly_wrong for ours in added) < 0.5:
                 return opinion, self._sentence(opinion, pairs, "the samples")
         return None
+
+    def _is_refuted(self, opinion: SecondOpinion) -> bool:
+        """Whether other answers fit the grades that were read less well than the reading's do."""
+        flag = self._found.get("symbolic_correct")
+        if flag is None or opinion.may_overrule:
+            return False
+        lead = 0
+        for index, ours in self._ours.items():
+            grade, theirs = TRUTH_WORDS.get(flag.texts[index].strip().lower()), opinion.grade(index)
+            if theirs is not None:
+                lead += (ours.is_right == grade) - (theirs.is_right == grade)
+        return lead > 0
 
     @property
     def is_unanimous(self) -> bool:
@@ -225,7 +239,7 @@ class CrossCheck:
             grade = self._grader(predicted_answer=column)
             follows = self._follows(grade)
             is_named = may_be_own_answers(column, problem) or column.is_named(ANSWER)
-            if not (follows or is_named) or (not follows and self._is_copy(grade)):
+            if not follows and (not is_named or self._is_copy(grade) or self._is_variant_of_reference(column)):
                 continue
             is_other = follows is False or self._is_of_another_stage(column)
             fields, claim = {"predicted_answer": column.name}, "has the right answer for {}"
@@ -261,6 +275,10 @@ class CrossCheck:
     def _is_copy(self, grade: Grader) -> bool:
         """Whether a column is nearly always right, like a second column of the data set."""
         return share(theirs.is_right for theirs in filter(None, map(grade, self._rows))) >= COPY
+
+    def _is_variant_of_reference(self, column: Column) -> bool:
+        """Whether a name only extends that of the references, as `answer_norm` does, and unlike `answer_pred`."""
+        return column.name.startswith(self._found["expected_answer"].name) and not column.is_named(MODEL)
 
     def _likeness(self, opinion: SecondOpinion) -> float:
         """How many answers are like ours, and of the kind of the expected ones, such as letters."""

@@ -137,6 +137,15 @@ def test_grades_are_offered_for_shortened_texts_but_not_for_being_higher() -> No
     assert offers(cut)[0]["symbolic_correct"] == "flag"
 
 
+@pytest.mark.parametrize(("name", "has_grades"), [("answer_norm", False), ("short_answer", True)])
+def test_a_near_copy_of_the_reference_is_not_offered_as_the_models_answers(name: str, has_grades: bool) -> None:
+    def row(n: int, gold: str, answer: str) -> Record:
+        grades = {"is_correct": answer == gold} if has_grades else {}
+        return {"response": answer, "gold": ..., "answer": gold, name: gold if n > 3 else "1"} | grades
+
+    assert summary(grade_samples(table(row))) == (40, 40, 0.5)
+
+
 @pytest.mark.parametrize("is_cut", [True, False])
 def test_each_stage_is_offered_with_its_own_columns(is_cut: bool) -> None:
     def stages(n: int, gold: str, answer: str) -> Record:
