@@ -162,10 +162,12 @@ class WorkerProcess:
                     del self._jobs[number]
         elif event == "ready":
             self.models = {name: fields[name] for name in ("generator", "evaluator", "notices")}
-            self.sampling, self.selector = fields["sampling"] or DEFAULT_SAMPLING, fields["selector"]
+            self.selector = fields["selector"]
+            if fields["sampling"] is not None:  # a text process has no generator
+                self.sampling = fields["sampling"]
+                fields["sampling"] = {**self.sampling, "n": self._fit_samples(self.sampling)}
             self.has_model_server = fields["has_model_server"]
             self.is_ready, self._pause_s = True, FIRST_PAUSE_S
-            fields["sampling"] = {**self.sampling, "n": self._fit_samples(self.sampling)}
             _LOG.info("text process started" if self._load is Models else "engine ready", extra={"fields": fields})
         elif event == "evaluator failed":
             _LOG.error(event, extra={"fields": fields})

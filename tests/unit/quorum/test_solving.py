@@ -51,7 +51,8 @@ def test_an_evaluator_that_asks_the_generator_shares_its_model() -> None:
     """The embedded model only writes solutions, so its replies have no verdict."""
     solver = quorum.Solver("embedded", "verdicts:embedded", n=2, scoring="all")
     solution = solver.solve("Tom has 3 boxes with 12 pens each. How many pens does Tom have?")
-    generator, evaluator, *_ = solver._loaded
+    models, _ = solver._loaded
+    generator, evaluator = models.generator, models.evaluator
     assert isinstance(evaluator, ReplyEvaluator)
     assert evaluator.sampler is generator
     assert solution.models["evaluator"] == "verdicts:embedded"

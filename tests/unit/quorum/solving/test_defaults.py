@@ -2,6 +2,9 @@
 
 import json
 import re
+import subprocess
+import sys
+from itertools import takewhile
 
 import pytest
 
@@ -11,6 +14,7 @@ from quorum.cli import main
 from quorum.evaluator.generative.methods import comparisons, written_verdicts
 from quorum.loading.by_name import load_generator
 from quorum.loading.solving import named_evaluator
+from quorum.models import SamplingParams
 from quorum.models.scripted import ScriptedEngine
 from quorum.server.defaults import solve_timeout_s
 from quorum.server.routes.solve import SolveRequest
@@ -19,6 +23,8 @@ from quorum.server.worker import Models
 from quorum.server.worker.main import Worker
 from quorum.solving.defaults import SERIAL_RACE, SLOW_RACE, derive_defaults
 from quorum.solving.options import SolverOptions
+from tests.chat_server import ChatServer
+from tests.tiny_models import save_tiny_model
 
 QUESTION = "What is 347 times 286?"
 SLIP = "347 * 286 = 99342. The answer is \\boxed{99342}."
@@ -106,3 +112,38 @@ def test_solve_begins_with_them_and_keeps_its_output_clean(capsys):
     output, errors = capsys.readouterr()
     assert errors.startswith("Drawing 2 samples from embedded, with the evaluator embedded.\n")
     assert "answer" in json.loads(output)
+
+
+@pytest.mark.slow
+def test_serve_names_the_samples_that_it_will_draw():
+    """Only eight whole samples of a reasoning model fit into a request."""
+    with ChatServer(lambda body: {"content": "5", "reasoning_content": "Let me see."}).running() as chat:
+        options = ["--generator", chat.url, "--port", "0", "--set", "history.enabled=false"]
+        command = [sys.executable, "-m", "quorum", "serve", *options]
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as server:
+            try:
+                log = "".join(takewhile(lambda line: line != "ready\n", server.stderr))
+            finally:
+                server.kill()
+    assert "\nDrawing 8 samples from " in log
+    assert re.findall(r'"n": (\d+)', log) == ["8"]
+
+
+@pytest.mark.slow
+def test_a_model_on_a_cpu_is_slow_unless_it_is_tiny(tmp_path, monkeypatch):
+    engine = load_generator(str(save_tiny_model(tmp_path)), device="cpu")
+    assert defaults(engine).stop == "none"
+    monkeypatch.setattr("quorum.models.transformers_engine.MIN_SLOW_PARAMETERS", engine.model.num_parameters())
+    assert defaults(engine).stop == SLOW_RACE
+
+
+@pytest.mark.slow
+def test_a_model_whose_reasoning_is_turned_off_does_not_reason(tmp_path):
+    folder = save_tiny_model(tmp_path, chat=True)
+    (folder / "chat_template.jinja").write_text(
+        "{{ messages[-1].content }}<think>{% if enable_thinking is false %}</think>{% endif %}"
+    )
+    engine = load_generator(str(folder), device="cpu")
+    off = SamplingParams(extra_body={"chat_template_kwargs": {"enable_thinking": False}})
+    assert (engine.does_reason(SamplingParams()), engine.token_limit(SamplingParams())) == (True, None)
+    assert (engine.does_reason(off), engine.token_limit(off)) == (False, 2048)
