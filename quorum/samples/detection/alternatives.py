@@ -3,9 +3,8 @@
 import re
 from collections.abc import Mapping, Sequence
 
-from quorum.samples.detection.evidence import MIN_AGREEMENT
 from quorum.samples.detection.inference import Guess
-from quorum.samples.detection.known_names import MODEL, WORKED, Found, open_question
+from quorum.samples.detection.known_names import MODEL, Found, open_question
 from quorum.samples.detection.roles import is_gold
 from quorum.samples.detection.view import Column, Head, share
 from quorum.samples.fields.columns import plain_name
@@ -37,7 +36,7 @@ def side_by_side(head: Head, found: Sequence[Guess]) -> list[Guess]:
         column.name: None
         for reading in found
         if (column := reading.columns.get("generation")) and len(column.path) == 1
-        if column.prose >= 0.5 and not (column.names[0] in WORKED and share(reading.hits) > MIN_AGREEMENT)
+        if column.prose >= 0.5
         if reading.columns.get("expected_answer", False) is found[0].columns.get("expected_answer")
     }
     if len(alike) < 2 or not any(found[0].hits) or any(_THOUGHTS.search(name.lower()) or "," in name for name in alike):
@@ -45,7 +44,7 @@ def side_by_side(head: Head, found: Sequence[Guess]) -> list[Guess]:
     names = [name for name in dict.fromkeys(c.name for c in head.columns(())) if name in alike]
     joined = head.column((Each(",".join(names)),))
     columns = {field: column for field, column in found[0].columns.items() if field not in PER_SAMPLE}
-    return [Guess(columns | {"generation": joined}, 0)]
+    return [Guess(columns | {"generation": joined}, 0, is_supported=found[0].is_supported)]
 
 
 def lack(named: Found, found: Sequence[Guess], *, need_answers: bool) -> str:
@@ -82,12 +81,6 @@ def is_worse(reading: Guess, found: Sequence[Guess], named: Found) -> bool:
         return False
     own, written = (sum(map(len, each.solutions.texts)) for each in (reading, best))
     return ("generation" not in reading.columns or 2 * own < written) and share(reading.hits) < share(best.hits)
-
-
-def is_worked_reference(reading: Guess, own: Column) -> bool:
-    """Whether other solutions are nearly all right, and their name does not say that a model wrote them."""
-    solutions = reading.solutions
-    return solutions.path != own.path and share(reading.hits) >= MIN_AGREEMENT and not solutions.is_named(MODEL)
 
 
 def has_gold(reading: Guess) -> bool:

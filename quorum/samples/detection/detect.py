@@ -223,6 +223,8 @@ class Detector:
                 if tables
                 else "Leave out --records"
             )
+            if list(tables) == [""]:
+                places = "The file is one table, so leave out --records"
             raise ValueError(f"there are no records at `{shown_keys([options.records])}`. {places}")
         if together and all(_is_one_problem(records, given) for records in tables.values()):
             return table_at(value, together)

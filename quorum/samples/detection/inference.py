@@ -57,8 +57,6 @@ MISSING_TEXTS = 2  # points that mere answers lose against written solutions
 MIN_PROBLEMS = 8  # from which that is suspicious
 
 _GSM8K = re.compile(r"\n#### -?[\d,.]+\Z")  # all references of GSM8K end so, but hardly all samples of a model
-_PREDICTION = re.compile("^pred")
-_LABEL = re.compile("label")  # may be a verdict in words
 _VERDICT = re.compile("correct|acc|pass|right|match|score|reward|grad|label|正确")  # unlike a constant `success`
 _REPLY = re.compile(r"^(?:raw|final|full)_|^content$")  # next to the reasoning before it
 _PROBLEMS = NAMES["problem"][:2]  # names that never hold solutions
@@ -76,12 +74,14 @@ class Guess:
         points: for the evidence. They only order readings.
         hits: whether each of some samples is correct.
         agreement: the share of these on which the file's own grades say the same, if that is no luck; otherwise None.
+        is_supported: False if neither grades nor more hits than by luck back the reference. No accuracy is shown then.
     """
 
     columns: Found
     points: float
     hits: tuple[bool, ...] = ()
     agreement: float | None = None
+    is_supported: bool = True
 
     @property
     def is_confirmed(self) -> bool:
@@ -220,7 +220,6 @@ class _Solutions:
 
     def _points(self, problem: Column | None) -> float:
         points = self.column.prose * (1 + self.marked / 2) + 1.5 * (self._differs(problem) - self.needs_evidence)
-        points -= self._is_from_gsm8k(self.column) and not self.is_known
         if self.field == "generation" and self.own_answers:
             points += 2 * share(_hits(self._labels(self.extracted, self.own_answers, problem)))
         return points + points_by_name(self.column) + self.is_known - 2 * (1 - self.coverage)
@@ -328,7 +327,7 @@ class _Solutions:
         is_varied = len(counts) >= MIN_PROBLEMS
         is_small = not is_varied and (problem is None or problem.num_distinct < 2 * MIN_PROBLEMS)
         given = [(answer, reference.texts[i][-TAIL_CHARS:]) for i, answer in zip(self.rows, self.answers, strict=True)]
-        is_alike = share(are_alike(answer, reference_answer(text)) for answer, text in given[:20] if answer) >= 0.5
+        is_alike = share(are_alike(answer, reference_answer(text)) for answer, text in given[:20]) >= 0.5
         is_hint = share(hits) >= MIN_EVIDENCE or (any(hits) and is_named)
         return Fit(
             reference,
@@ -345,26 +344,15 @@ class _Solutions:
         )
 
     def _is_meant(self, fit: Fit, problem: Column | None) -> bool:
-        """Whether names speak for a reference that few answers equal, as those of a weak model do."""
-        reference, has_hits = fit.reference, any(fit.hits)
-        is_written = self.column.is_long and self.column.is_named(MODEL)
-        if not (fit.is_alike or self.column.num_shortened or (self.is_known and fit.is_known)):
-            return False
-        if not (fit.is_known or fit.has_name):  # the model's own answer would follow its texts
-            is_free = reference.is_named(ANSWER) and not reference.is_long and "expected_answer" not in self.named
-            return is_written and is_free and fit.is_varied and share(fit.hits) < MIN_EVIDENCE
-        if not (has_hits or fit.is_known) and reference.is_named(_LABEL) and not reference.is_named(GOLD):
-            return False
-        if self.field == "predicted_answer" and fit.is_varied and not has_hits and self.column.is_named(_PREDICTION):
-            return True  # a list of a model's errors
-        is_worked = self.column.is_long and self.column.names[0] in WORKED
-        is_solved = self.marked > 0.5 and (not fit.is_varied or self._differs(problem))
-        return self.is_known or (
-            self.field == "generation"
-            and (is_written or is_worked or is_solved or self.column.num_shortened > 0)
-            and (has_hits or fit.is_known or reference.num_distinct > 1)  # no setting
-            and not reference.has_unmarked_solutions
-        )
+        """Whether names tell both sides, although few answers equal the reference, as with a weak model."""
+        reference = fit.reference
+        is_written = self.is_known or self.column.is_named(MODEL) or self.column.names[0] in WORKED
+        is_written = is_written or (self.marked > 0.5 and (not fit.is_varied or self._differs(problem)))
+        is_answer = reference.is_named(ANSWER) and fit.is_varied and "expected_answer" not in self.named
+        is_named = fit.is_known or fit.has_name or (is_answer and self.column.is_long)
+        if self.column.num_shortened:
+            return is_named
+        return is_written and is_named and fit.is_alike and not reference.has_unmarked_solutions
 
     def _is_plausible(self, fit: Fit, problem: Column | None) -> bool:
         """Whether its content or its name speaks for a reference, and nothing rules it out."""
@@ -386,16 +374,12 @@ class _Solutions:
 
     def _fit_points(self, fit: Fit, best_gain: float) -> float:
         """Hits only choose among the references of these solutions: the best one gets the same points for any."""
-        reference, accuracy = fit.reference, share(fit.hits)
+        reference = fit.reference
         points = 1 + fit.gain / best_gain if fit.is_related else 0.5 * fit.is_hint
         points -= 1.5 * (not fit.is_fixed)
-        points += fit.has_name + 0.5 * fit.is_known + 0.3 * reference.is_named(ANSWER) - 0.6 * reference.prose
-        points -= 1.5 * (not fit.has_name and fit.is_copy)
-        if (flag := self.named.get("symbolic_correct")) and flag.is_per_sample:
-            points -= 3 * (share(self._grades(flag)) > 4 * accuracy + 0.1)  # the file accepts far more samples
-        if self.column.names[0] in WORKED and fit.is_related and accuracy < MIN_AGREEMENT and self.marked > 0.5:
+        if self.column.names[0] in WORKED and fit.is_related and share(fit.hits) < MIN_AGREEMENT and self.marked > 0.5:
             points += 1  # the data set's solutions would all be right
-        return points
+        return points + fit.has_name + 0.5 * fit.is_known + 0.3 * reference.is_named(ANSWER) - 0.6 * reference.prose
 
     def _with_reference(self, fit: Fit, problem: Column | None, best_gain: float) -> Guess | None:
         """The reading with a reference; None if no grades confirm it, and its hits have another explanation."""
@@ -413,7 +397,7 @@ class _Solutions:
             return max(confirmed, key=lambda reading: reading.points)
         if self._may_be_no_reference(fit, problem) or self._may_be_data_sets(fit, problem):
             return None
-        return Guess(columns, points, fit.hits)
+        return Guess(columns, points, fit.hits, is_supported=fit.is_related)
 
     def _may_be_no_reference(self, fit: Fit, problem: Column | None) -> bool:
         """Whether a column without a telling name may be a rating or a count, or extracted from the solutions."""

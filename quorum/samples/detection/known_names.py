@@ -241,6 +241,8 @@ def _can_be_expected(column: Column, found: Found) -> bool:
         return column.path[:-1] == scope_of(column.path) and _is_fixed(column, found)
     if not set(column.names) & set(OPEN):
         return True
+    if column.depth and "correct" in column.names and not column.is_scalar:  # the ratings of several people
+        return False
     is_models = column.depth and any(isinstance(step, str) and MODEL.search(step.lower()) for step in column.path[:-1])
     if is_models and not ("problem" in found and _is_beside(column, [found["problem"]])):
         return False

@@ -9,7 +9,6 @@ from quorum.samples.detection.alternatives import (
     SOLVING,
     has_gold,
     has_other_model,
-    is_worked_reference,
     is_worse,
     lack,
     open_readings,
@@ -281,7 +280,7 @@ class PlainTable:
             return layout, [f"`{name}` does not fit the file's grades, so only these are used.", *notes]
         rivals = [reading for reading in found if 0.1 < share(reading.hits) < COPY]
         if trial.accuracy <= 1 - COPY and trial.num_problems >= MIN_PROBLEMS:
-            rivals = [r for r in rivals if "expected_answer" in r.columns and not is_worked_reference(r, own)]
+            rivals = [r for r in rivals if "expected_answer" in r.columns and r.is_supported]
             if share(reading.is_marked for reading in trial.readings.values()) > 0.5 and "generation" in named:
                 rivals = [r for r in rivals if r.solutions.path == own.path]  # a weak model is no reason for others
             self._ask_about(rivals, named, f"hardly any answer in `{shown_keys([own.name])}` equals `{name}`.")
@@ -355,13 +354,15 @@ class PlainTable:
                     choices.insert(0, fields | better[0].fields)
                 if "expected_answer" in reading.columns and not any(self.tried(fields)):  # grades are then optional
                     choices = [{field: name for field, name in fields.items() if field != "symbolic_correct"}]
-                for tried in (each for choice in choices for each in self.tried(choice) if each.arguments):
+                is_supported = reading.is_supported or better is not None
+                offers = (self.tried(choice, is_supported=is_supported) for choice in choices)
+                for tried in (each for offer in offers for each in offer if each.arguments):
                     if any(reading.hits) or not reading.hits or not shown:  # no alternative without a correct sample
                         advice.setdefault(tried.examples, tried)
                         shown.append(reading)
         return list(advice.values())[:MAX_ADVICE]
 
-    def tried(self, fields: Mapping[str, str]) -> Iterator[Advice]:
+    def tried(self, fields: Mapping[str, str], *, is_supported: bool = True) -> Iterator[Advice]:
         """The advice to add these fields, with any further options that they need; nothing if they do not work."""
         if (working := self._working(fields)) is None:
             return
@@ -376,7 +377,7 @@ class PlainTable:
         arguments = [part for field, name in fields.items() for part in ("--field", f"{field}={name}")]
         columns = {field: found[field] for field in SHOWN if field in found and found[field].filled}
         examples = ((field, column.name, next(filter(None, column.texts), "")) for field, column in columns.items())
-        yield trial.advice(self.options, arguments, tuple(examples), is_whole=self.is_whole)
+        yield trial.advice(self.options, arguments, tuple(examples), is_whole=self.is_whole, is_supported=is_supported)
 
     def _working(self, fields: Mapping[str, str]) -> tuple["PlainTable", Found, TableLayout] | None:
         """The table with further fields, its columns and its layout; None if it would be refused."""

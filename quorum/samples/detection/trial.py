@@ -21,6 +21,7 @@ Examples = tuple[tuple[str, str, str], ...]
 
 MAX_ROWS = 2_000
 MIN_COPIED, MIN_REJECTED = 0.95, 0.25  # shares of the answers
+UNSUPPORTED = "nothing in the file confirms this reading"
 _RAW_SCORES = ScoreConverter(step_score="last", transform=lambda value: value)
 
 
@@ -139,12 +140,19 @@ class Trial:
         return next((score for score in self.scores if score is not None and (score < 0 or score > 1)), None)
 
     def advice(
-        self, options: ReadOptions, arguments: Sequence[str] = (), examples: Examples = (), *, is_whole: bool
+        self,
+        options: ReadOptions,
+        arguments: Sequence[str] = (),
+        examples: Examples = (),
+        *,
+        is_whole: bool,
+        is_supported: bool = True,
     ) -> "Advice":
         """The advice to add some arguments, with all others that these rows need.
 
         Args:
             is_whole: whether the file has no more records than the trial got.
+            is_supported: False if the content does not show that the columns belong together.
         """
         needed = [*arguments]
         needed += ["--score-transform", "sigmoid"] * (options.score_transform is None and self.raw_score is not None)
@@ -153,9 +161,13 @@ class Trial:
             options.need_answers and self.num_unlabelled > 0 and not options.skip_unlabelled
         )
         result = f"{_counted(len(self.rows), 'sample')} of {_counted(self.num_problems, 'problem')}"
-        result += f", about {self.accuracy:.0%} correct" if self.grades else ""
-        result += f" in {len(self.grades)} of them" if 0 < len(self.grades) < len(self.rows) else ""
+        has_accuracy = is_supported and any(self.grades.values())  # any two columns give 0%
+        if has_accuracy:
+            result += f", about {self.accuracy:.0%} correct"
+            result += f" in {len(self.grades)} of them" if len(self.grades) < len(self.rows) else ""
         result += "" if is_whole and self.is_whole else ", at the start of the file"
+        if self.grades and not has_accuracy:
+            result += f"; {UNSUPPORTED}"
         return Advice(tuple(needed), result, examples)
 
     @property
@@ -197,7 +209,7 @@ class Advice:
 
     Attributes:
         arguments: to add to a command line.
-        result: the number of problems and samples, and how many are correct.
+        result: the number of problems and samples, and how many are correct if the file supports the reading.
         examples: (field, column, one of its values).
     """
 

@@ -201,6 +201,11 @@ UNSUPPORTED = {
             | {"reasoning": f"The reply to task {n} is clear enough and has no gaps, so I give it {n % 5}"}
         )
     ),
+    "ratings of a dialogue": [
+        {"context": f"User: Hi, I am guest {n}.", "response": "System: That sounds nice, tell me more about it."}
+        | {"annotations": {"Fluent": [2, 1, n % 3], "Correct": [n % 3, 2, 1]}}
+        for n in range(40)
+    ],
     "settings": [{"config": {"model_args": "pretrained=some/model, " * 4}, "higher_is_better": {"exact_match": True}}],
 }
 
@@ -213,6 +218,16 @@ def test_without_evidence_nothing_is_offered(name: str) -> None:
 def test_unnamed_columns_are_offered_if_their_content_fits() -> None:
     rows = table(lambda n, gold, a: {"response": ..., "gold": ..., "work": long(a, n), "x": gold})
     assert offers(rows) == [{"problem": "question", "generation": "work", "expected_answer": "x"}]
+
+
+@pytest.mark.parametrize(("num_right", "has_accuracy"), [(0, False), (1, False), (8, True)])
+def test_an_offer_has_an_accuracy_only_if_its_hits_are_no_luck(num_right: int, has_accuracy: bool) -> None:
+    rows = table(lambda n, gold, a: {"response": ..., "llm_work": long(gold if n < num_right else str(n), n)})
+    with pytest.raises(UnclearFile) as asked:
+        grade_samples(rows)
+    (advice,) = asked.value.advice
+    assert ("% correct" in advice.result) == has_accuracy
+    assert ("nothing in the file confirms" in advice.result) != has_accuracy
 
 
 def test_solutions_are_not_preferred_for_being_right_more_often() -> None:
@@ -259,7 +274,7 @@ def test_problem_then_model_then_samples(tmp_path: Path) -> None:
     found = grade_samples(save(tmp_path, by_problem))
     assert summary(found) == (12, 48, ACCURACY)
     assert {candidate.model for candidate in found.graded.problems[0].candidates} == {"small", "large"}
-    with pytest.raises(InputError, match=r"Choose from all\."):
+    with pytest.raises(InputError, match="one table, so leave out --records"):
         grade_samples(save(tmp_path, by_problem), records="*.*")
 
     rows = [row for question, given in ANSWERS.items() for row in samples(question, given)]
