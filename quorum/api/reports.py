@@ -1,5 +1,7 @@
 """Reports on samples, and comparisons of two sets of samples."""
 
+import re
+import shlex
 import sys
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, fields, replace
@@ -8,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Unpack
 
 from quorum.answers.policy import Policy
+from quorum.api.reading_flags import reading_flags
 from quorum.api.sample_data import (
     GradedSamples,
     SampleData,
@@ -54,6 +57,7 @@ if TYPE_CHECKING:
 
 MIB = 2**20
 VERSIONED = ("quorum-math", "numpy", "scipy")  # packages that the numbers depend on
+_FIELD_HINT = re.compile(r", add (--field .*)\.$")
 MAX_MODELS = 20  # named in a report
 NO_RERANKER_FOR_STEPS = "The learned reranker is left out: it learns from one step, and the last has too few problems."
 
@@ -342,6 +346,7 @@ def compare(
     page_bytes = round(page_mb * MIB)
     first = _run("A", a, page_bytes=page_bytes, progress=progress, **options)
     second = _run("B", b, page_bytes=page_bytes, progress=progress, **options)
+    first, second = _with_own_hints(first, second, options), _with_own_hints(second, first, options)
     result = compare_runs(
         first,
         second,
@@ -354,6 +359,17 @@ def compare(
         seed=seed,
     )
     return SampleComparison(**_field_values(result, RunComparison), runs=(first, second))
+
+
+def _with_own_hints(run: Run, other: Run, options: SampleOptions) -> Run:
+    """The run with a report's command for each `--field` that only its notes advise. The other may lack the column."""
+
+    def as_command(hint: re.Match[str]) -> str:
+        if any(hint[0] in warning for warning in other.warnings) or not Path(run.name).exists():
+            return hint[0]
+        return f", run `{shlex.join(['quorum', 'report', run.name, *reading_flags(options)])} {hint[1]}`."
+
+    return replace(run, warnings=tuple(_FIELD_HINT.sub(as_command, warning) for warning in run.warnings))
 
 
 def _run(

@@ -13,17 +13,17 @@ import pytest
 
 from quorum.cli import main
 from tests.conditions import unpublished_file
-from tests.result_files import flat, nested, save, text
+from tests.result_files import PLAIN, flat, nested, save, text
 
 pytestmark = pytest.mark.slow
 
 GOLDEN = Path(__file__).parents[1] / "golden/formats"
 REPORTED = ("reported/files", "reported/unknown-files", "reported/grades-and-files")
 _COMMAND = re.compile(r"^ +(quorum .*)$|`(quorum [^`]* -[^`]*)`", re.MULTILINE)
-_OPTION = r"--[a-z-]+(?: (?:'[^']*'|[^\s'`]*[=\d][^\s`]*?|sigmoid|min)(?=[.,;]?(?:\s|$)))?"
-_ADDED = re.compile(rf"\b(?:[Aa]dd|[Tt]ry|[Ww]ith|[Uu]se|this:) (?:`(--[^`]+)`|({_OPTION}(?: {_OPTION})*))")
-_PLACEHOLDER = re.compile(r"\b(?:NAME|FILE|COLUMN|MODEL|SAMPLES|PROBLEMS)\b")
-_NEED_A_VALUE = ("--field", "--score", "--references", "--records", "--judge")
+_OPTION = r"--[a-z-]+(?: (?:'[^']*'|[^\s'`]*[=\d][^\s`]*?|sigmoid|min|maj1)(?=[.,;]?(?:\s|$)))?"
+_ADDED = re.compile(rf"\b(?:[Aa]dd|[Tt]ry|[Ww]ith|[Uu]se|pass|this:|many:) (?:`(--[^`]+)`|({_OPTION}(?: {_OPTION})*))")
+_PLACEHOLDER = re.compile(r"\b(?:NAME|FILE|COLUMN|MODEL|SAMPLES|PROBLEMS|OURS)\b")
+_NEED_A_VALUE = ("--field", "--score", "--references", "--records", "--judge", "--generator", "--evaluator", "--config")
 
 
 def advice_in(output: str, arguments: list[str]) -> Iterator[list[str]]:
@@ -49,7 +49,7 @@ def follow(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> list[lis
     pending = [(advice, code != 0) for advice in advice_in(output, arguments)]
     while pending:
         advice, goes_on = pending.pop(0)
-        if advice in followed:
+        if advice in followed or advice[0] == "serve":  # see test_served_plan.py
             continue
         followed.append(advice)
         code, output = run(advice, capsys)
@@ -123,6 +123,80 @@ def test_all_advice_runs(source: str, tmp_path: Path, capsys: pytest.CaptureFixt
     assert followed
     if source in INVENTED:
         assert any(INVENTED[source][1] in advice for advice in followed)
+
+
+def trained(steps: tuple[int, ...]) -> list[dict[str, Any]]:
+    return [row | {"step": step} for step in steps for row in PLAIN]
+
+
+def write_files(folder: Path) -> None:
+    tables = {
+        "plain.jsonl": PLAIN,
+        "fewer.jsonl": PLAIN[8:],
+        "unnamed.jsonl": flat(lambda q, gold, a: {"q": q, "work": text(a), "key": gold}),
+        "raw.jsonl": [row | {"score": number % 7 - 2.5} for number, row in enumerate(PLAIN)],
+        "scores.jsonl": [row | {"my_score": number / 10} for number, row in enumerate(PLAIN)],
+        "unlabelled.jsonl": [*PLAIN, {"question": "What is 1 plus 1?", "response": text("2")}],
+        "steps.jsonl": trained((10, 20)),
+        "run/step_10.jsonl": PLAIN,
+        "run/step_20.jsonl": PLAIN,
+    }
+    (folder / "run").mkdir()
+    for name, rows in tables.items():
+        (folder / name).write_text("".join(f"{json.dumps(row)}\n" for row in rows))
+    (folder / "broken.jsonl").write_text((folder / "plain.jsonl").read_text() + "{oops\n")
+
+
+ADVISED = {  # a command, and an argument that some of its advice must have
+    "report run": "step=none",
+    "rerank run": "step=20",
+    "rerank steps.jsonl": "step=none",
+    "rerank unnamed.jsonl": "generation=work",
+    "rerank raw.jsonl": "sigmoid",
+    "rerank scores.jsonl": "my_score",
+    "rerank broken.jsonl": "--skip-bad-rows",
+    "rerank plain.jsonl --strategy weighted": "maj1",
+    "grade unnamed.jsonl": "generation=work",
+    "grade raw.jsonl": "sigmoid",
+    "grade broken.jsonl": "--skip-bad-rows",
+    "plan run": "step=20",
+    "plan unnamed.jsonl": "generation=work",
+    "plan unlabelled.jsonl": "--skip-unlabelled",
+    "compare plain.jsonl fewer.jsonl": "--intersection",
+    "compare unnamed.jsonl unnamed.jsonl": "generation=work",
+    "compare unnamed.jsonl plain.jsonl": "generation=work",
+    "compare plain.jsonl raw.jsonl": "raw-report",
+    "compare run steps.jsonl": "step=20",
+    "compare run plain.jsonl": "run-report",
+}
+
+
+@pytest.mark.parametrize("command", ADVISED)
+def test_the_advice_of_each_command_runs(command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    write_files(tmp_path)
+    followed = follow([*command.split(), "--workers", "1"], capsys)
+    assert any(ADVISED[command] in advice for advice in followed), followed
+    for report in tmp_path.glob("*-report"):
+        assert main(["compare", str(report), "plain.jsonl", "--workers", "1"]) == 0
+
+
+@pytest.mark.parametrize("name", ["expert_iteration_math", "ppo_checkpoints_gsm8k", "trl_addition", "verl_gsm8k"])
+@pytest.mark.parametrize("command", ["report", "rerank"])
+def test_the_advice_on_training_runs_runs(command: str, name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert follow([command, str(shortened_run(unpublished_file(f"rollouts/{name}"))), "--workers", "1"], capsys)
+
+
+def shortened_run(run: Path) -> Path:
+    """A copy of a run's folder with fewer lines and fewer of TRL's tables, for speed."""
+    for path in run.rglob("*.*"):
+        copy = path.relative_to(run.parent)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        if path.suffix == ".jsonl":
+            lines = path.read_bytes().splitlines(keepends=True)
+            copy.write_bytes(b"".join(lines[:16] + lines[16:][-1:]))  # the last one may be a summary
+        elif path.is_file() and (path.suffix != ".parquet" or path.stem.endswith("0")):
+            shutil.copyfile(path, copy)
+    return Path(run.name)
 
 
 def test_the_recommended_reranker_gains_what_was_promised(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
