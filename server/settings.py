@@ -1,6 +1,7 @@
 """The settings of `quorum serve`."""
 
 import os
+import re
 from collections.abc import Mapping, Sequence
 from operator import attrgetter
 from pathlib import Path
@@ -137,6 +138,7 @@ def _setting(option: str) -> str:
 
 
 SETTINGS = {option: _setting(option) for option in ("generator", "evaluator", *OPTIONS)}
+_PLAN_HEADING = re.compile(r"# The plan .*, from `quorum plan`")
 
 
 def load_settings(path: Path | None, environment: Mapping[str, str], overrides: Sequence[str] = ()) -> ServeSettings:
@@ -169,8 +171,15 @@ def load_settings(path: Path | None, environment: Mapping[str, str], overrides: 
         raise InputError("default_stop needs independent samples. Remove it, or `method`.")
     if len({key.name for key in settings.keys}) < len(settings.keys):
         raise InputError("keys: two API keys have the same name. Rename one.")
+    if settings.default_stop is None and path is not None and _is_plan(path):
+        settings = settings.model_copy(update={"default_stop": NONE})
     is_from_file = not any(override.startswith("evaluator=") for override in (*variables, *overrides))
     return settings.model_copy(update=_resolved(settings, path if is_from_file else None))
+
+
+def _is_plan(path: Path) -> bool:
+    """Whether `quorum plan` wrote a file. Up to version 0.6, a plan that draws all samples named no stopping rule."""
+    return path.is_file() and _PLAN_HEADING.match(path.read_text(encoding="utf-8-sig")) is not None
 
 
 def _resolved(settings: ServeSettings, path: Path | None) -> dict[str, str | None]:

@@ -60,3 +60,20 @@ def test_invalid_files(tmp_path: Path) -> None:
 
 def test_open_to_all_needs_no_keys() -> None:
     assert load_settings(None, {}, ["host=0.0.0.0", "open_to_all=true"]).open_to_all
+
+
+@pytest.mark.parametrize(
+    ("heading", "overrides", "stop"),
+    [
+        ("# The plan W.RR@8, from `quorum plan`. Use it with --config in `quorum serve`.", [], "none"),
+        (
+            "# The plan W.RR@8, from `quorum plan`. Use it with --config in `quorum serve`.",
+            ["default_stop=race"],
+            "race:3:8",
+        ),
+        ("# The plan for our team's server", [], None),
+    ],
+)
+def test_a_stored_plan_without_a_stopping_rule_draws_all_samples(tmp_path, heading, overrides, stop):
+    (path := tmp_path / "serve.yaml").write_text(f"{heading}\ndefault_n: 8\ndefault_strategy: w.rr\n")
+    assert load_settings(path, {}, overrides).default_stop == stop
