@@ -18,7 +18,7 @@ from quorum.reranking.strategy_selector import Calibration
 from quorum.solving.options import NONE, SolverOptions, selector_options
 from quorum.solving.solver import check_method, stop_rule
 
-SLOW_RACE = "race:agree:2"  # `python -m lab.studies.recalculation.races` compares others
+SLOW_RACE = "race:agree:2"  # `python -m lab.studies.served` measures it
 SERIAL_RACE = "race:agree:1"  # the same for a generator that writes one sample at a time
 TIMEOUT_S = 60.0  # of a request to the server
 SLOW_TIMEOUT_S = 3600.0  # two cores write about ten tokens a second
