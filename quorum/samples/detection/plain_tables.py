@@ -349,7 +349,7 @@ class PlainTable:
             if len(advice) < MAX_ADVICE and not any(reading.hits and reading.grades_like(other) for other in shown):
                 fields = self._fields(reading)
                 named = self._named({**self.given, **fields})
-                choices = [] if _lacks_answers(named) else [fields]
+                choices = [] if _lacks_answers(named) or _only_adds_grades(reading, named, shown) else [fields]
                 if better := self._better_way(named):
                     choices.insert(0, fields | better[0].fields)
                 if "expected_answer" in reading.columns and not any(self.tried(fields)):  # grades are then optional
@@ -448,6 +448,13 @@ class PlainTable:
 
 def _is_read_from_texts(found: Found) -> bool:
     return found.keys() >= {"generation", "expected_answer"} and "predicted_answer" not in found
+
+
+def _only_adds_grades(reading: Guess, named: Found, shown: Sequence[Guess]) -> bool:
+    """Whether a reading by grades would use the known reference after all, like one that is shown."""
+    if "expected_answer" in reading.columns or "expected_answer" not in named:
+        return False
+    return any(other.solutions.path == reading.solutions.path for other in shown)
 
 
 def _lacks_answers(found: Found) -> bool:

@@ -230,6 +230,11 @@ def test_an_offer_has_an_accuracy_only_if_its_hits_are_no_luck(num_right: int, h
     assert ("nothing in the file confirms" in advice.result) != has_accuracy
 
 
+def test_unrelated_grades_make_no_second_offer() -> None:
+    rows = table(lambda n, gold, a: {"response": ..., "llm_work": long(a, n), "reason_correctness": n % 3 == 0})
+    assert offers(rows) == [{"problem": "question", "generation": "llm_work", "expected_answer": "gold"}]
+
+
 def test_solutions_are_not_preferred_for_being_right_more_often() -> None:
     def row(n: int, gold: str, answer: str) -> Record:
         return {"response": ..., "first_reply": long(gold if n < 8 else str(n), n), "later_reply": long(answer, n)}
