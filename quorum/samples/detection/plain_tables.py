@@ -140,6 +140,8 @@ class PlainTable:
         names = {field: shown_keys([name]) for field, name in layout.names.items()}
         text = f"Expected answers were read from `{names['expected_answer']}`, solutions from "
         text += f"`{names.get('generation') or names['predicted_answer']}`."
+        if self._agrees(self.columns_of(layout)):
+            return f"{text} The file's own grades agree."
         found = (r for r in readings(self.head, {}) if share(r.hits) > 0.1 and "expected_answer" in r.columns)
         for advice in self._advice(found)[:1]:
             return f"{text} Other columns fit better ({advice.result}): add {advice.options}."

@@ -235,6 +235,14 @@ def test_unrelated_grades_make_no_second_offer() -> None:
     assert offers(rows) == [{"problem": "question", "generation": "llm_work", "expected_answer": "gold"}]
 
 
+@pytest.mark.parametrize("has_grades", [True, False])
+def test_no_better_columns_are_offered_for_errors_that_the_file_confirms(has_grades: bool) -> None:
+    rows = table(lambda n, gold, a: {"gold": str(n), "target": gold} | ({"correct": False} if has_grades else {}))
+    found = notes(rows, fields={"generation": "response", "expected_answer": "gold"})
+    assert ("Other columns fit better" in found) != has_grades
+    assert ("own grades agree" in found) == has_grades
+
+
 def test_solutions_are_not_preferred_for_being_right_more_often() -> None:
     def row(n: int, gold: str, answer: str) -> Record:
         return {"response": ..., "first_reply": long(gold if n < 8 else str(n), n), "later_reply": long(answer, n)}
