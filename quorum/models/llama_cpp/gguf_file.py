@@ -1,6 +1,6 @@
 """What a GGUF file says about its model, and whether the file is complete.
 
-The gguf package takes seconds to get past a vocabulary, so this reads the header itself. Sources: `docs/gguf.md` of
+The gguf package takes seconds to get past a vocabulary, so this reads the header itself. Sources: `gguf.md` in
 ggml-org/ggml, and `src/llama-arch.cpp` of ggml-org/llama.cpp for the keys.
 """
 
