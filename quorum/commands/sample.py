@@ -89,12 +89,13 @@ def run(args: argparse.Namespace) -> int:
     from quorum.generator.sampling import sample_file
     from quorum.loading.by_name import check_option, model_digest
     from quorum.loading.generation import generation, generator_options
+    from quorum.loading.local import with_earlier_defaults
     from quorum.loading.methods import check_method
     from quorum.problems import read_problems
     from quorum.problems.examples import examples_file
     from quorum.runs.batches import chunk_size
     from quorum.runs.resuming import COMMAND
-    from quorum.runs.shards import record_command
+    from quorum.runs.shards import record_command, recorded_settings
     from quorum.solving.defaults import default_critic
 
     check_option("--device", args.device, args.generator)
@@ -111,7 +112,8 @@ def run(args: argparse.Namespace) -> int:
     check_not_read([*args.problems, *([examples_file(args.examples)] if args.examples else [])], output)
     problems = list(itertools.islice(read_problems(args.problems), args.limit))
     options = generator_options(vars(args))
-    asked = generation(args.generator, options)
+    earlier = {} if args.overwrite else recorded_settings(output)
+    asked = generation(args.generator, with_earlier_defaults(args.generator, options, earlier))
     if asked.note is not None:
         print(inert(asked.note), file=sys.stderr)
     prompt = asked.prompt.for_python() if args.run_code else asked.prompt

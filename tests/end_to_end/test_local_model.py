@@ -254,3 +254,13 @@ def test_refuses_before_the_download_what_does_not_fit(missing, why, tmp_path, m
     monkeypatch.setattr(shutil, "disk_usage", lambda path: full)
     with pytest.raises(quorum.QuorumError, match=why):
         quorum.solve(QUESTION, generator="local")
+
+
+def test_a_run_with_the_defaults_of_version_0_6_continues(offline, tmp_path):
+    (problems := tmp_path / "problems.jsonl").write_text(json.dumps({"id": "a", "problem": QUESTION}))
+    sample = command("sample", problems, "--n", 1, "-o", output := tmp_path / "samples.jsonl")
+    assert run([*sample, "--top-k", "0"], offline).returncode == 0
+    written = output.read_bytes()
+    again = run(sample, offline)
+    assert (again.returncode, output.read_bytes()) == (0, written), again.stderr
+    assert "--top-k 0 (now 5)" in run([*sample, "--top-k", "5"], offline).stderr
