@@ -5,6 +5,7 @@ import shlex
 from collections.abc import Iterable
 
 from quorum.samples.detection.evidence import MIN_AGREEMENT
+from quorum.samples.detection.inference import MIN_PROBLEMS
 from quorum.samples.detection.known_names import Found
 from quorum.samples.detection.trial import Trial
 from quorum.samples.detection.view import Column, share
@@ -16,6 +17,7 @@ MAX_RUNS = 12
 _SETTING = re.compile(
     r"(?<![a-z])temp|method|strategy|mode$|setting|variant|condition|config|checkpoint|approach|prompt_|style|^step$"
 )
+_COUNTER = re.compile(r"seed|rng|random|(?<![a-z])(?:id|idx|index|run|rank|worker)$")
 
 
 def why_not_scores(scores: Column, trial: Trial, *, is_transformed: bool) -> str | None:
@@ -44,10 +46,26 @@ def setting_of_runs(found: Found, columns: Iterable[Column]) -> Column | None:
     if key is None or ("model" in found and found["model"].num_distinct > 1):
         return None
     for column in columns:
-        is_setting = column.is_named(_SETTING) and column.is_scalar and 1 < column.num_distinct <= MAX_RUNS
+        is_named = column.is_named(_SETTING)
+        if not (is_named or key.num_distinct < len(key.texts)) or not column.is_scalar:
+            continue
+        if not is_named and column in found.values():
+            continue
+        is_setting = 1 < column.num_distinct <= MAX_RUNS and (is_named or _is_swept(column, key))
         if is_setting and not column.prose and column.varies_within(key) > 0.5:
             return column
     return None
+
+
+def _is_swept(column: Column, key: Column) -> bool:
+    """Whether each problem has each of some numbers once, such as 1, 5 and 10, and they do not just count samples."""
+    values = set(column.texts)
+    if column.is_named(_COUNTER) or key.num_distinct < MIN_PROBLEMS or not all(map(str.isdecimal, values)):
+        return False
+    is_crossed = len(set(zip(key.texts, column.texts, strict=True))) == len(key.texts)
+    is_complete = len(key.texts) > (key.num_distinct - 1) * len(values)
+    numbers = sorted(map(int, values))
+    return is_crossed and is_complete and numbers[-1] - numbers[0] >= len(numbers)
 
 
 def field_option(field: str, column: Column) -> str:

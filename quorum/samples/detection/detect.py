@@ -13,9 +13,20 @@ from quorum.samples.detection.inference import readings
 from quorum.samples.detection.known_names import MIN_ANSWERS, Found, named_columns
 from quorum.samples.detection.plain_tables import MAX_ADVICE, PlainTable, Unclear
 from quorum.samples.detection.roles import is_gold
-from quorum.samples.detection.tables import ALL, Records, fitting_tables, joining_place, several, table_at, with_model
+from quorum.samples.detection.tables import (
+    ALL,
+    Records,
+    Tables,
+    fitting_tables,
+    joining_place,
+    place_of_runs,
+    several,
+    table_at,
+    with_model,
+)
 from quorum.samples.detection.trial import Advice, RecordReader, Trial, UnclearFile
 from quorum.samples.detection.view import MAX_ROWS, Head
+from quorum.samples.detection.warning_signs import other_accuracy, stated_accuracies
 from quorum.samples.fields.columns import LISTED, NAMES, RUN_FIELDS, column_named
 from quorum.samples.fields.parse import Raw, parse_object, shown_keys
 from quorum.samples.importers import named, tool_of
@@ -162,7 +173,8 @@ class Detector:
             if not is_inner and len(ahead.read(2).raw) == 1 and (inner := self._inner_table(ahead)) is not None:
                 records = iter(enumerate(inner, 1))
                 found = self._detected(_Ahead(ahead.path, records, options), is_inner=True)
-                return replace(found, ahead=[*found.ahead, *records])
+                notes = [*found.notes, *self._notes_on_stated(ahead.parsed[0], inner, found.reader)]
+                return replace(found, ahead=[*found.ahead, *records], notes=notes)
             layout, notes = self._layout(ahead)
         except ValueError as error:
             if tool is None or (isinstance(error, Unclear) and error.advice):
@@ -170,6 +182,16 @@ class Detector:
             return Detected(tool, ahead.raw)  # its messages say more
         is_better = tool is None or self._works(layout, ahead)
         return Detected(layout, ahead.raw, notes) if is_better else Detected(tool, ahead.raw)
+
+    def _notes_on_stated(self, value: Mapping[str, Any], inner: Records, reader: RecordReader | None) -> list[str]:
+        """A note if the object around a table without grades states another accuracy."""
+        options = self._options
+        if not (options.need_answers and options.grades_as_tried) or options.records is not None:
+            return []
+        if not isinstance(reader, TableLayout) or "symbolic_correct" in reader.columns or len(inner) > FAR_AHEAD:
+            return []
+        stated = stated_accuracies(value)
+        return list(other_accuracy(stated, Trial(reader, inner, options=options))) if stated else []
 
     def _works(self, reader: RecordReader, ahead: _Ahead) -> bool:
         """Whether a reader finds what is needed. Other programs use some of a tool's names in their own way."""
@@ -229,16 +251,26 @@ class Detector:
         if together and all(_is_one_problem(records, given) for records in tables.values()):
             return table_at(value, together)
         if len(tables) > 1:
-            choices = [*itertools.islice(tables, MAX_ADVICE), *filter(None, [together])]
-            advice = [each for place in choices for each in self._table_advice(value, place)]
+            advice = self._advice_on_tables(value, tables, together)
             raise Unclear(f"{several(tables)}." + ("" if advice else " Choose one with --records."), advice)
         return next((with_model(records, value) for records in tables.values()), None)
 
-    def _table_advice(self, value: Mapping[str, Any], place: str) -> list[Advice]:
+    def _advice_on_tables(self, value: Mapping[str, Any], tables: Tables, together: str | None) -> list[Advice]:
+        """The first tables on their own, and all together."""
+        parts = itertools.islice(tables, MAX_ADVICE)
+        each = [advice for place in parts for advice in self._table_advice(value, place, f"1 of {len(tables)} tables")]
+        if together and (joined := self._table_advice(value, together, "all tables")):
+            return [*each, *joined]
+        if runs := place_of_runs(value, tables):
+            return [*self._table_advice(value, runs, f"all {len(tables)} tables, each as a model"), *each]
+        return each
+
+    def _table_advice(self, value: Mapping[str, Any], place: str, extent: str) -> list[Advice]:
         records = table_at(value, place) or []
         table = PlainTable(Head(records[:FAR_AHEAD]), self._options, len(records) <= FAR_AHEAD)
         return [
-            replace(advice, arguments=("--records", place, *advice.arguments)) for advice in table.advice_as_named()
+            replace(advice, arguments=("--records", place, *advice.arguments), result=f"{advice.result} ({extent})")
+            for advice in table.advice_as_named()
         ]
 
 

@@ -8,8 +8,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from quorum.answers import extract_answer, is_correct
 from quorum.answers.extract import reference_answer
+from quorum.samples.detection.verdicts import accepting_words
 from quorum.samples.detection.view import Column, Head, share
-from quorum.samples.fields.columns import GRADE_WORDS, LISTED, NAMES, STEPS, TEXT
+from quorum.samples.fields.columns import GRADE_WORDS, LISTED, NAMES, STEPS, TEXT, TRUTH_WORDS
 from quorum.samples.fields.parse import shown_keys
 from quorum.samples.fields.paths import ELEMENTS, VALUES, Each, Steps, paths_named, samples_in, scope_of
 from quorum.samples.importers.table import CONTEXTS, PER_SAMPLE, ROW_ID
@@ -241,6 +242,9 @@ def _can_be_expected(column: Column, found: Found) -> bool:
         return column.path[:-1] == scope_of(column.path) and _is_fixed(column, found)
     if not set(column.names) & set(OPEN):
         return True
+    verdicts = set() if "answer" in column.names else accepting_words(column)
+    if any(text.lower() not in TRUTH_WORDS for text in verdicts):  # "Correct Answer", unlike "yes"
+        return False
     if column.depth and "correct" in column.names and not column.is_scalar:  # the ratings of several people
         return False
     is_models = column.depth and any(isinstance(step, str) and MODEL.search(step.lower()) for step in column.path[:-1])

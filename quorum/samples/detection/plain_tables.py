@@ -25,6 +25,7 @@ from quorum.samples.detection.second_opinion import CrossCheck, SecondOpinion
 from quorum.samples.detection.step_column import named_like_step
 from quorum.samples.detection.trial import Advice, Trial
 from quorum.samples.detection.view import MAX_ROWS, Head, share
+from quorum.samples.detection.warning_signs import repeated_text, shortened_texts, stray_grades, unlike_answers
 from quorum.samples.fields.parse import shown_keys
 from quorum.samples.fields.paths import ELEMENTS, covers, scope_of
 from quorum.samples.importers.table import ROW_ID, TableLayout
@@ -219,16 +220,15 @@ class PlainTable:
         return self._checks[key]
 
     def doubts(self, layout: TableLayout) -> list[str]:
-        """Notes on texts that were shortened, and on columns that give another accuracy than the layout."""
-        found, notes = self.columns_of(layout), []
-        if _is_read_from_texts(found) and (solutions := found["generation"]).num_shortened:
-            notes.append(
-                f"{solutions.num_shortened:,} of {len(solutions.texts):,} checked texts in "
-                f"`{shown_keys([solutions.name])}` have exactly {max(map(len, solutions.texts)):,} characters, so they "
-                "seem to be shortened. Answers that were cut away count as wrong."
-            )
-        check = self.cross_check(found)
-        for opinion, sentence in check.disagreements(is_whole=self.is_whole) if check else ():
+        """Notes on signs that the accuracy means little, and on columns that give another one than the layout."""
+        found = self.columns_of(layout)
+        notes = [*stray_grades(found), *(shortened_texts(found) if _is_read_from_texts(found) else ())]
+        if (check := self.cross_check(found)) is None:
+            return notes
+        notes += repeated_text(found, self.trial(found))
+        notes += unlike_answers(found, self.trial(found))
+        notes += check.unexplained()
+        for opinion, sentence in check.disagreements(is_whole=self.is_whole):
             needed = self._fields(Guess(found, 0))  # columns that were inferred, and would not be with other grades
             hint = self._hint("To grade in that way", needed | opinion.fields) if opinion.fields else ""
             notes.append(f"{sentence}{hint}" if opinion.is_about_others else f"{DISAGREEMENT} {sentence}{hint}")

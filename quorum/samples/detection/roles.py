@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable
 
 from quorum.samples.detection.known_names import JUDGE, MIN_ANSWERS, MODEL, has_parts
+from quorum.samples.detection.verdicts import has_few_values
 from quorum.samples.detection.view import MAX_VARYING, Column, share
 from quorum.samples.fields.columns import GRADE_WORDS, NAMES, TEXT, plain_name
 from quorum.samples.fields.paths import ELEMENTS
@@ -23,7 +24,7 @@ _GRADE = re.compile(
 _OTHER_FLAG = re.compile(
     r"format|maj|vot|consis|agree|any|pass(?:@|_at|_k)|best|length|trunc|extract(?:ed|ion)|pars|box|has_|validator"
 )
-_INVERTED = re.compile(r"incorrect|wrong")
+INVERTED = re.compile(r"incorrect|wrong")
 _CONTAINER = re.compile(r"(?:eval|check)[^.]*_(?:meta|info|stats|config)[^.]*|meta[^.]*")  # of all kinds of facts
 QUESTION = re.compile(r"question|problem|prompt|query|input|user|task|example|instruct|statement|^q$|问题|题目")
 ID = re.compile(r"(?<![a-z])(?:u?u?id|qid|pid|idx|index|key|no|i|num|number|name)$|problem|question|task")
@@ -67,21 +68,21 @@ def is_from_model(column: Column) -> bool:
 def is_flag(column: Column) -> bool:
     """Whether a column may say which samples are correct."""
     is_about = is_named_grade(column) or _GRADE.search(_CONTAINER.sub("", column.name.lower()))
-    if not is_about or column.is_named(_INVERTED) or not can_be_grades(column):
+    if not is_about or column.is_named(INVERTED) or not can_be_grades(column):
         return False
     return column.has_grades or column.has_yes_or_no
 
 
 def can_be_grades(column: Column) -> bool:
-    """Whether each sample has one of two values, and the name does not say that they are about something else."""
+    """Whether each sample has one of a few values, and the name does not say that they are about something else."""
     if column.is_named(_OTHER_FLAG) or not (column.filled and column.is_scalar and column.is_per_sample):
         return False
-    return column.has_grades or column.has_yes_or_no or (column.num_distinct == 2 and not column.is_long)
+    return column.has_grades or column.has_yes_or_no or has_few_values(column)
 
 
 def is_named_grade(column: Column) -> bool:
     """Whether the name of a column speaks of grades, or its values do, as "Correct" and "Wrong"."""
-    is_named = column.is_named(_GRADE) and not column.is_named(_INVERTED)
+    is_named = column.is_named(_GRADE) and not column.is_named(INVERTED)
     return is_named or all(text.strip().lower() in GRADE_WORDS for text in column.texts if text)
 
 

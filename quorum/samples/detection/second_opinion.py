@@ -1,6 +1,6 @@
 """Compare a reading with everything else that a table knows about its samples, in both directions.
 
-Each other column is taken for what its content says: two values may be grades, and short texts answers or references.
+Each other column is taken for what its content says: few values may be grades, and short texts answers or references.
 If one of them gives another accuracy, users see both figures. It is offered instead of the reading only if it fills a
 gap, as the results of programs do, or the answers of shortened texts. A higher accuracy alone is no reason.
 """
@@ -19,7 +19,9 @@ from quorum.samples.detection.known_names import JUDGE, MODEL, NONE, Found
 from quorum.samples.detection.layouts import layout_of
 from quorum.samples.detection.roles import (
     ANSWER,
+    FACT,
     GOLD,
+    INVERTED,
     can_be_answers,
     can_be_grades,
     can_be_reference,
@@ -28,11 +30,13 @@ from quorum.samples.detection.roles import (
     is_named_grade,
     is_of_another_stage,
     may_be_own_answers,
+    words_of,
 )
 from quorum.samples.detection.trial import reading_of, row_of
+from quorum.samples.detection.verdicts import accepting_words, has_few_values
 from quorum.samples.detection.view import Column, Head, share
 from quorum.samples.fields.columns import TRUTH_WORDS
-from quorum.samples.fields.parse import shown_keys
+from quorum.samples.fields.parse import shown, shown_keys
 from quorum.samples.rows import ReadOptions
 
 MIN_GAP = 0.1  # share of the samples that another column must decide, before users are asked
@@ -40,10 +44,12 @@ MIN_SAMPLES = 3  # from which a share says something
 MIN_HITS = 0.1  # share of a column's values that equal the references, if it holds answers
 MIN_SENSITIVITY = 0.9  # a lenient grader still accepts right answers, and a strict one still rejects wrong ones
 MIN_LENIENT = 0.6  # share of the other samples that such a grader gets right
+MAX_LOW = 0.3  # accuracy up to which any column of few values is suspected to hold grades
 MAX_COLUMNS = 8  # of each kind
 MAX_NOTES = 3
 MAX_COMPARED = 400  # samples; of more, about a third are compared
 NUM_PROBED = 40  # samples that tell whether a short column holds answers
+_TOPIC = re.compile(r"topic|subject|categor|domain|split|source|dataset|task|lang|model")
 _CHOICE = re.compile(r"option|choice|letter|ans")
 
 
@@ -234,7 +240,7 @@ class CrossCheck:
         """Short columns that hold the answers of these samples, or of others. The likeliest comes first."""
         problem = self._found.get("problem") or self._found.get("id")
         opinions = []
-        columns = [c for c in self._free if can_be_answers(c)]
+        columns = [c for c in self._free if can_be_answers(c) and not self._is_of_other_problems(c)]
         for column in [c for c in columns if self._equals_answers(c)][:MAX_COLUMNS]:
             grade = self._grader(predicted_answer=column)
             follows = self._follows(grade)
@@ -290,6 +296,16 @@ class CrossCheck:
         solutions = self._found.get("generation", self._own)
         return is_of_another_stage(column, solutions, self._head.columns(self._layout.scope))
 
+    def _is_of_other_problems(self, column: Column) -> bool:
+        """Whether a column belongs to another stage that has its own references, as `hard_pred` has `hard_answer`."""
+        shared = words_of(self._own) & words_of(self._found["expected_answer"])
+        stage = {word for word in shared if not ANSWER.search(word)}
+        if not stage or stage & words_of(column):
+            return False
+        twin = words_of(self._found["expected_answer"]) - stage
+        other = words_of(column) - words_of(self._own) - twin
+        return bool(other) and any(words_of(c) == twin | other for c in self._free)
+
     def _by_references(self) -> Iterator[SecondOpinion]:
         """Other columns of the data set that the answers fit, such as the letter of a choice next to its text."""
         for column in list(filter(_is_short_reference, self._free))[:MAX_COLUMNS]:
@@ -301,32 +317,74 @@ class CrossCheck:
             if num_problems >= MIN_PROBLEMS and 2 * _net_gain(pairs) > -sum(ours.is_right for ours, _ in pairs):
                 yield opinion
 
+    @cached_property
+    def _possible_grades(self) -> list[Column]:
+        return [c for c in self._free if can_be_grades(c) and not self._is_of_another_stage(c)]
+
     def _by_grades(self) -> Iterator[SecondOpinion]:
-        """Columns with two values that their name or their content shows to be grades."""
-        read = self._found.get("symbolic_correct")
-        columns = [c for c in self._free if can_be_grades(c) and not self._is_of_another_stage(c)]
+        """Columns with few values that their name, their wording or their content shows to be grades."""
+        read, columns = self._found.get("symbolic_correct"), self._possible_grades
         for column in [read, *columns] if read and "expected_answer" in self._found else columns:
             is_named = column is read or is_named_grade(column)
             grades = {text: TRUTH_WORDS.get(text.strip().lower()) for text in set(column.texts)}
-            is_plain = any(grade is not None for grade in grades.values())
-            fields = {"expected_answer": NONE, "symbolic_correct": column.name}
+            is_known = all(grade is not None for text, grade in grades.items() if text)
+            is_plain = column is read or column.has_grades or (is_known and column.num_distinct <= 2)
+            fields, claim = {"expected_answer": NONE, "symbolic_correct": column.name}, "calls {} correct"
             if not (is_named and is_plain):
-                accepted = self._accepting_value(column)
-                if accepted is None:
+                accepted = self._accepting_values(column, is_named=is_named)
+                if not accepted:
                     continue
-                fields = fields if grades[accepted] else {}
-                grades = {text: text == accepted for text in grades if text}
+                if not (is_plain and all(grades[text] for text in accepted)):
+                    values = " or ".join(map(shown, sorted(accepted))).replace("{", "{{").replace("}", "}}")
+                    fields, claim = {}, f"{claim} ({values})"
+                grades = {text: text in accepted for text in grades if text}
             elif column.num_distinct == 1 and "correct" not in column.name.lower():
                 continue  # it may only say that no request failed, as `success` does
             verdicts = [None if grades.get(text) is None else Verdict(bool(grades[text])) for text in column.texts]
-            yield SecondOpinion(column, fields, "calls {} correct", verdicts.__getitem__, may_replace=bool(fields))
+            yield SecondOpinion(column, fields, claim, verdicts.__getitem__, may_replace=bool(fields))
+
+    def _accepting_values(self, column: Column, *, is_named: bool) -> set[str]:
+        """The values that mean "correct": by their words, unless they only say true or yes, or else by the samples."""
+        worded = accepting_words(column)
+        is_vague = all(text.lower() in ("true", "yes") for text in worded) and not is_named
+        if worded and not is_vague and not column.is_named(INVERTED):
+            return worded
+        return set(filter(None, [self._accepting_value(column)]))
+
+    def unexplained(self) -> list[str]:
+        """A note on a column of few values that may explain a low accuracy, if no column is known to hold grades.
+
+        A grader that accepts far more than we do says little about the wrong samples. But the right ones share a value.
+        """
+        if "symbolic_correct" in self._found or not self._possible_grades:
+            return []
+        right = [index for index, ours in self._ours.items() if ours.is_right]
+        if len(self._ours) < 2 * MIN_PROBLEMS or len(right) > MAX_LOW * len(self._ours):
+            return []
+        if any(opinion.column in self._possible_grades for opinion in self._opinions):
+            return []
+        ours = len(right) / len(self._ours)
+        for column in filter(has_few_values, self._possible_grades):
+            is_named = is_named_grade(column) or column.is_named(JUDGE)
+            if column.is_named(FACT) or column.is_named(_TOPIC) or not (is_named or len(right) >= MIN_SAMPLES):
+                continue
+            value = Counter(column.texts[index] for index in right or self._ours).most_common(1)[0][0]
+            theirs = share(column.texts[index] == value for index in self._ours)
+            is_shared = not right or share(column.texts[index] == value for index in right) >= MIN_SENSITIVITY
+            if value and is_shared and theirs >= ours + MIN_GAP:
+                name = shown_keys([column.name])
+                return [
+                    f"Only {ours:.0%} of {len(self._ours):,} checked samples are right, and `{name}` "
+                    f"is {shown(value)} for {theirs:.0%}. If that is a grade, the file disagrees with this reading."
+                ]
+        return []
 
     def _accepting_value(self, column: Column) -> str | None:
         """The value that means "correct", if a column tells right samples from wrong ones as graders do.
 
         A column such as `has_box` or `is_short` also goes with the grades, but has the same value for most of both.
         """
-        if column.num_distinct != 2:
+        if column.num_distinct < 2:
             return None
         right = [column.texts[index] for index, ours in self._ours.items() if ours.is_right]
         wrong = [column.texts[index] for index, ours in self._ours.items() if ours.is_marked and not ours.is_right]

@@ -51,7 +51,37 @@ def fitting_tables(value: Mapping[str, Any], fits: Callable[[Records], bool]) ->
 def table_at(value: Mapping[str, Any], place: str) -> Records | None:
     """The records at a place that the user named, such as `details.direct`; None if there are none."""
     tables = itertools.chain(_tables(value), _joined_tables(value))
-    return next((records for name, records in tables if place in (name, name or ALL)), None)
+    return next((records for name, records in tables if place in (name, name or ALL)), None) or _runs_at(value, place)
+
+
+def place_of_runs(value: Mapping[str, Any], tables: Tables) -> str | None:
+    """The place of all tables, such as `*.results`, if they are runs on the same problems; otherwise None."""
+    places = [place.split(".") for place in tables]
+    start = _shared_start([place[:-1] for place in places])
+    end = _shared_start([place[: len(start) : -1] for place in places])
+    place = ".".join([*start, "*", *reversed(end)])
+    return place if len(_runs_at(value, place) or ()) == sum(map(len, tables.values())) else None
+
+
+def _shared_start(places: list[list[str]]) -> list[str]:
+    shared = itertools.takewhile(lambda keys: len(set(keys)) == 1, zip(*places, strict=False))
+    return [keys[0] for keys in shared]
+
+
+def _runs_at(value: Mapping[str, Any], place: str) -> Records | None:
+    """The records of several runs on the same problems, with the key that `*` stands for as their model."""
+    start, star, end = place.partition("*")
+    if not star:
+        return None
+    runs = {
+        name.removeprefix(start).removesuffix(end): records
+        for name, records in itertools.islice(_tables(value), MAX_TABLES)
+        if name.startswith(start) and name.endswith(end) and column_named(NAMES["problem"], records[0])
+    }
+    questions = [{str(r.get(column_named(NAMES["problem"], r) or "")) for r in records} for records in runs.values()]
+    if len(runs) < 2 or 2 * len(set.intersection(*questions)) <= max(map(len, questions)):
+        return None
+    return [record for key, records in runs.items() for record in with_model(records, {"model": key})]
 
 
 def joining_place(value: Mapping[str, Any], tables: Tables) -> str | None:

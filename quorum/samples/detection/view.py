@@ -27,6 +27,7 @@ from quorum.samples.importers.table import as_solution
 MAX_ROWS = 800
 MIN_PER_RECORD = 8  # samples that a record contributes, if it has them
 MAX_VARYING = 0.2  # share of problems whose samples differ in something that they should share
+MAX_STRAYS = 0.05  # share of the cells in a column of grades that may hold something else
 MAX_ANSWER = 60  # characters; longer texts are solutions
 MIN_SHORTENED, MIN_SHORTENED_CHARS = 3, 100  # texts of one length, and that length
 _VERDICT = re.compile(
@@ -120,7 +121,20 @@ class Column:
 
     @cached_property
     def has_grades(self) -> bool:
-        return self.is_scalar and are_grades(self.filled)
+        return self.is_scalar and (are_grades(self.filled) or bool(self.stray_grades))
+
+    @cached_property
+    def stray_grades(self) -> list[str]:
+        """The few other values in a column of grades. A larger whole number makes it a count instead."""
+        limit, strays, grades = MAX_STRAYS * len(self.filled), list[str](), set[str]()
+        for text in map(str, self.filled):
+            if text in grades or are_grades([text]):
+                grades.add(text)
+                continue
+            strays.append(text)
+            if len(strays) > limit or text.removeprefix("-").removesuffix(".0").isdecimal():
+                return []
+        return strays if len(grades) > 1 and are_grades(grades) else []
 
     @property
     def has_rewards(self) -> bool:
