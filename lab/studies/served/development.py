@@ -91,6 +91,13 @@ def is_right(row: ProblemRow, answer: str | None) -> bool:
     return bool(is_correct(answer, problem=row.problem, expected=row.expected_answer or ""))
 
 
+def vote_accuracy(row: ProblemRow, written: Sequence[Candidate]) -> float:
+    """Of the majority vote on all recorded samples as they were written, with ties split evenly."""
+    clusters = candidate_set(row.problem, written, order=tie_order(0, row.problem, fallback=row.id)).clusters
+    most = max(map(len, clusters), default=0)
+    return fmean([is_right(row, cluster.answer) for cluster in clusters if len(cluster) == most] or [False])
+
+
 def line(name: str, evaluator: LocalEvaluator) -> dict[str, str]:
     lines = (QUESTIONS / "words" / f"{name}.jsonl").read_bytes().splitlines()
     records = {record["id"]: record for record in map(json.loads, lines)}
@@ -106,6 +113,7 @@ def line(name: str, evaluator: LocalEvaluator) -> dict[str, str]:
     return {
         "questions": f"{SETS[name]}, {len(rows)}",
         "one sample, %": percent(fmean(is_right(row, candidate.answer) for row, candidate in plain)),
+        "vote, %": percent(fmean(map(vote_accuracy, rows, written))),
         "`make serve`, %": percent(right_P.mean()),
         "time": f"{fmean(one.time for one in outcomes) / plain_time:.2f}",
         "gain over 0.6.0": gain(right_P, released_P),
