@@ -41,7 +41,8 @@ def served_answer(run: Path, *, num_samples: int, max_tokens: int) -> dict[str, 
         server = subprocess.Popen(command, env={**os.environ, "XDG_STATE_HOME": state}, stderr=log)
         try:
             url = _url_when_ready(server, Path(log.name))
-            body = json.dumps({"question": QUESTION, "n": num_samples, "max_tokens": max_tokens}).encode()
+            all_samples = {"n": num_samples, "stop": "none"}  # a model on a CPU would get a race
+            body = json.dumps({"question": QUESTION, "max_tokens": max_tokens, **all_samples}).encode()
             request = urllib.request.Request(f"{url}/solve", body, {"Content-Type": "application/json"})
             with urllib.request.urlopen(request, timeout=MAX_WAIT_S) as reply:
                 answer: dict[str, Any] = json.load(reply)

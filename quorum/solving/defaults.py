@@ -70,10 +70,12 @@ def derive_defaults(
     else:
         judge = as_evaluator(evaluator)
     choosing = selector_options(options, calibrations)
+    # A calibration holds only for all samples, as they were written.
+    is_calibrated = bool(calibrations) or isinstance(judge, CandidateEvaluator)
 
     race = _race(generator, judge, options, choosing)
     stop = stop_rule(options)
-    if options.stop is None and is_slow:
+    if options.stop is None and is_slow and not is_calibrated:
         stop = race
     check_method(*find_method(options.method, options.rounds), options=choosing, stop=stop)
     selector = make_selector(choosing, judge, stop=stop, num_samples=options.n)
@@ -83,8 +85,7 @@ def derive_defaults(
         n = selector.default_samples(SLOW_N if is_slow else DEFAULT_N, usual=DEFAULT_N)
 
     recalculate = options.recalculate
-    if recalculate is None:  # a calibration holds only for samples as they were written
-        is_calibrated = bool(calibrations) or isinstance(judge, CandidateEvaluator)
+    if recalculate is None:
         recalculate = is_slow and not is_calibrated
 
     needs_time = is_slow or (judge is not None and judge.is_slow)

@@ -16,6 +16,7 @@ from quorum.loading.by_name import load_generator
 from quorum.loading.solving import named_evaluator
 from quorum.models import SamplingParams
 from quorum.models.scripted import ScriptedEngine
+from quorum.reranking.strategy_selector import Calibration
 from quorum.server.defaults import solve_timeout_s
 from quorum.server.routes.solve import SolveRequest
 from quorum.server.settings import ServeSettings
@@ -65,6 +66,15 @@ def test_the_race_gives_way_to_what_needs_all_samples():
     assert defaults(slow, comparisons(slow)).stop == "none"
     assert defaults(slow, written_verdicts(slow), strategy="rr.all").stop == "none"
     assert defaults(slow, method="cascade").stop == SLOW_RACE
+
+
+def test_a_calibrated_evaluator_gets_all_samples_as_they_were_written():
+    slow = generator(is_slow=True)
+    calibrations = {"w.rr.majk": Calibration(16, 8, confidence=float, thresholds={})}
+    loaded = written_verdicts(slow), calibrations
+    for stop, expected in ((None, "none"), ("race:agree:2", "race:agree:2")):
+        *_, found = derive_defaults(slow, "folder", SolverOptions(n=16, stop=stop), load=lambda _: loaded)
+        assert (found.n, found.stop, found.recalculate) == (16, expected, False)
 
 
 def test_a_slow_evaluator_only_gets_time():
