@@ -28,7 +28,7 @@ install: $(STAMP)  ## install everything into .venv
 docs: $(VENV)/.docs  ## build the manual as a site in build/site; a broken link fails
 	rm -rf build/pages && mkdir -p build/pages
 	cp -R *.md LICENSE docs examples build/pages
-	tar cf - $$(find lab -name README.md) | tar xf - -C build/pages
+	tar cf - $$(find lab -name README.md -o -name NOTICE.md) | tar xf - -C build/pages
 	$(VENV)/bin/zensical build --clean --strict
 	@echo "to read it: python3 -m http.server --bind 127.0.0.1 --directory build/site 8080"
 

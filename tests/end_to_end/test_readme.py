@@ -87,16 +87,12 @@ class Reader:
 
 
 def check_response(shown, reader):
-    """`/solve` has the answer and the fields that are shown, and the two scores lead to the other values."""
+    """`/solve` has the answer and the fields that are shown, and the votes lead to the other values."""
     solved, (cluster,) = json.loads(reader.reply), shown.pop("clusters")
     assert solved["answer"] == shown["answer"]
     assert shown.keys() <= solved.keys()
     assert cluster.keys() <= solved["clusters"][0].keys()
-    scores = (cluster["score_max"], cluster["score_sum"] - cluster["score_max"])
-    body = {
-        "candidates": [{"answer": cluster["answer"], "score": score} for score in scores],
-        "strategy": shown["strategy"],
-    }
+    body = {"candidates": [{"answer": cluster["answer"]}] * cluster["count"]}
     replayed = httpx.post(f"{reader.url}/v1/rerank", json=body, timeout=None).json()
     assert {name: replayed[name] for name in shown} == pytest.approx(shown, abs=0.005)
 
