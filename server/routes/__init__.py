@@ -54,7 +54,7 @@ def _check_stop(rule: str) -> str:
             return rule if rule == NONE else str(parse_rule(rule, among=LIVE_RULES))
     except InputError:
         pass  # its message repeats the client's text
-    raise ValueError("Must be none, lossless, anytime:0.05, budget:0.05, race or race:LEAD:SLOTS")
+    raise ValueError("Must be none, lossless, anytime:0.05, budget:0.05, race, race:LEAD:SLOTS or race:agree:SLOTS")
 
 
 def _list_strategies(schema: dict[str, Any]) -> None:
