@@ -9,10 +9,15 @@ from pathlib import Path
 import pytest
 
 from lab.studies.local_verifier import adapters, record
+from lab.studies.served.model import started_reader
 from quorum.cli import main
-from quorum.evaluator.local import verdict_logits
+from quorum.evaluator.local import VERDICT, verdict_logits
+from quorum.evaluator.probe.model import ValueReader
 from quorum.loading.by_name import load_evaluator
 from quorum.models.llama_cpp import convert
+from quorum.models.loading import load_model
+from quorum.models.prompts import LABELS
+from quorum.problems.templates import PLACEHOLDER, PROMPTS
 from quorum.samples import Row
 from tests.graded_samples import write_samples
 
@@ -64,3 +69,17 @@ def test_two_adapters_agree_with_pytorch_and_share_the_cache(unrounded_model, tm
     adapters.record(loaded, rows)
     for name in LOSSES:
         assert [saved["logit"] for saved in record.records_of(name)] == pytest.approx(expected[name], abs=0.02)
+
+    check_reader(unrounded_model, Path("cross-entropy"), expected["cross-entropy"])
+
+
+def check_reader(model, adapter, expected):
+    """The recorder's verdicts are those of PyTorch, and so are the values that it takes from llama.cpp's slot files."""
+    reader = started_reader(model, adapters.write_adapter(adapter, Path("adapter.gguf")))
+    values = ValueReader(load_model(str(MODEL), device="cpu", dtype="fp32")).values(PROBLEM, SOLUTIONS)
+    message = PROMPTS["boxed"].replace(PLACEHOLDER, PROBLEM)
+    for solution, logit, in_pytorch in zip(SOLUTIONS, expected, values, strict=True):
+        verdict = reader.verdict(message, solution + VERDICT, LABELS)
+        assert verdict.logit == pytest.approx(logit, abs=0.02)
+        assert verdict.untrained != pytest.approx(logit, abs=0.1)
+        assert verdict.values == pytest.approx(in_pytorch.numpy(), abs=0.05)

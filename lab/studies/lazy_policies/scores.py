@@ -15,7 +15,8 @@ import numpy as np
 
 from lab.studies.lazy_policies.grades import POLICIES
 from lab.studies.local_verifier.record import recorded_rows, right_and_wrong
-from lab.studies.local_verifier.shipped import RecordedVerdicts
+from lab.studies.local_verifier.shipped import VERDICTS
+from lab.studies.served.records import RecordedVerdicts
 from quorum.answers import extract_answer
 from quorum.evaluator.local import DEFAULT_WEIGHTS, LocalEvaluator, verdict_logits
 from quorum.reranking.display.tables import Table
@@ -47,7 +48,7 @@ def texts(number: int, wrong: Row) -> dict[str, str]:
 
 
 def main() -> None:
-    verdicts, scores, alone = RecordedVerdicts(), defaultdict(list), defaultdict(list)
+    verdicts, scores, alone = RecordedVerdicts(VERDICTS), defaultdict(list), defaultdict(list)
     chosen = [row for name, count in NUM_PROBLEMS.items() for row in islice(wrong_solutions(name), count)]
     for number, wrong in enumerate(chosen):
         for name, text in texts(number, wrong).items():

@@ -1,44 +1,63 @@
-"""Record how this checkout's `make serve` answers the test questions. The run resumes.
+"""Record the samples and verdicts that this checkout's `make serve` needs for the test questions. The run resumes.
 
-    python -m lab.studies.served.record 0.6.0 --stop race:2:2
+    python -m lab.studies.served.record --stop race:agree:2
 
 Versions share their samples and verdicts, so the model only writes and reads what no other version has asked for.
 """
 
 import argparse
+from functools import partial
 from itertools import chain, zip_longest
+from multiprocessing.pool import ThreadPool
+from pathlib import Path
 
 import quorum
 from lab.studies.served.records import DATA, RecordedSamples, RecordedVerdicts, Records
+from quorum.errors import QuorumError
 from quorum.evaluator.local import LocalEvaluator
 from quorum.problems import ProblemRow, read_problems
+from quorum.solving.result import SolvedProblem
 
-SETS = ("everyday", "gsm8k", "math")
+SETS = {"everyday": "everyday", "gsm8k": "GSM8K", "math": "MATH"}
 NUM_SAMPLES = 8
+QUESTIONS_AT_A_TIME = 6  # enough to keep the model's slots full
 
 
 def problems(name: str) -> list[ProblemRow]:
     return list(read_problems([DATA / f"{name}.jsonl"]))
 
 
+def recorded_models(folder: Path = DATA) -> tuple[RecordedSamples, LocalEvaluator]:
+    verdicts = RecordedVerdicts(folder / "verdicts.jsonl")
+    return RecordedSamples(folder / "samples.jsonl", verdicts), LocalEvaluator(verdicts, waits_for_samples=True)
+
+
+def served(row: ProblemRow, *, generator: RecordedSamples, evaluator: LocalEvaluator, stop: str) -> SolvedProblem:
+    """The answer of `make serve`."""
+    solved = quorum.Solver(generator, evaluator, n=NUM_SAMPLES, stop=stop, recalculate=True).solve(row.as_problem)
+    if solved.degraded:
+        raise QuorumError(f"{row.id}: {' '.join(solved.notes)}")
+    return solved
+
+
+def record(stop: str, version: str | None, folder: Path = DATA) -> None:
+    generator, evaluator = recorded_models(folder)
+    answers = None if version is None else Records(folder / "answers" / f"{version}.jsonl")
+    rows = [row for row in chain.from_iterable(zip_longest(*map(problems, SETS))) if row is not None]
+    solve = partial(served, generator=generator, evaluator=evaluator, stop=stop)
+    with ThreadPool(QUESTIONS_AT_A_TIME) as pool:
+        for number, (row, solved) in enumerate(zip(rows, pool.imap(solve, rows), strict=True), start=1):
+            print(f"{number} of {len(rows)} questions", flush=True)
+            if answers is not None and row.id not in answers:
+                answers.add(row.id, answer=solved.answer, num_tokens=[c.num_tokens for c in solved.candidates])
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("version", help="the name of the file of answers")
-    parser.add_argument("--stop", required=True, help="that version's race on a CPU")
+    parser.add_argument("--stop", required=True, help="this version's race on a CPU")
+    parser.add_argument("--version", help="for a released version: keep its answers under this name")
     args = parser.parse_args()
-    generator = RecordedSamples(DATA / "samples.jsonl")
-    evaluator = LocalEvaluator(RecordedVerdicts(DATA / "verdicts.jsonl"))
-    solver = quorum.Solver(generator, evaluator, n=NUM_SAMPLES, stop=args.stop, recalculate=True)
-    answers = Records(DATA / "answers" / f"{args.version}.jsonl")
-    in_turns = chain.from_iterable(zip_longest(*map(problems, SETS)))
-    for row in filter(None, in_turns):
-        if row.id in answers:
-            continue
-        solved = solver.solve(row.as_problem)
-        if solved.degraded:
-            raise SystemExit(f"{row.id}: {' '.join(solved.notes)}")
-        samples = [{"answer": c.answer, "score": c.score, "num_tokens": c.num_tokens} for c in solved.candidates]
-        answers.add(row.id, answer=solved.answer, samples=samples)
+    record(args.stop, args.version)
 
 
 if __name__ == "__main__":

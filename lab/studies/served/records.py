@@ -2,22 +2,22 @@
 
 import hashlib
 import json
+import threading
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from quorum.errors import QuorumError
-from quorum.loading.generation import generation
-from quorum.models.options import GeneratorOptions
+import numpy as np
+
+from lab.studies.served import model
+from quorum.evaluator.local import LocalEvaluator
+from quorum.loading.local import LOCAL
+from quorum.models.llama_cpp.download import models_folder
 from quorum.models.protocols import Completion, ReplyScore, Request, SamplingParams
-
-if TYPE_CHECKING:
-    from quorum.models.llama_engine import LlamaEngine
+from quorum.problems.templates import PLACEHOLDER, PROMPTS
 
 DATA = Path(__file__).with_name("data")
-LOCAL = "local"
 Record = dict[str, Any]
 
 
@@ -29,54 +29,22 @@ class Records(dict[str, Record]):
     """The records of a file by their keys. A line that an interrupted run left unfinished is dropped."""
 
     def __init__(self, path: Path) -> None:
-        self._path = path
+        self._path, self._lock = path, threading.Lock()
         content = path.read_bytes() if path.exists() else b""
         self._size = content.rfind(b"\n") + 1
         super().__init__((record["key"], record) for record in map(json.loads, content[: self._size].splitlines()))
 
     def add(self, key: str, **fields: Any) -> None:
-        self[key] = {"key": key, **fields}
         self._path.parent.mkdir(exist_ok=True)
-        with self._path.open("ab") as file:
+        with self._lock, self._path.open("ab") as file:
+            self[key] = {"key": key, **fields}
             file.truncate(self._size)
             self._size += file.write(json.dumps(self[key], ensure_ascii=False).encode() + b"\n")
 
 
-@cache
-def local_engine() -> "LlamaEngine":
-    from quorum.loading.by_name import load_evaluator, load_generator
-    from quorum.models.llama_engine import LlamaEngine
-
-    engine = load_generator(LOCAL)
-    load_evaluator(LOCAL, generator=engine)  # so that the engine keeps each sample's cache for its verdict
-    assert isinstance(engine, LlamaEngine)
-    return engine
-
-
-class RecordedSamples:
-    """A generator that asks the local model only for samples that are not recorded. They have its own settings."""
-
-    name = LOCAL
-
-    def __init__(self, path: Path) -> None:
-        self._records = Records(path)
-
-    def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
-        for number, request in enumerate(requests):
-            keys = {seed: key_of(request.prompt, seed) for seed in request.seeds}
-            missing = tuple(seed for seed in request.seeds if keys[seed] not in self._records)
-            if missing:
-                self._record(replace(request, seeds=missing, samples=()))
-            for sample, seed in enumerate(request.seeds):
-                one = self._records[keys[seed]]
-                yield Completion(number, sample, one["text"], one["num_tokens"], 0, one["finish_reason"])
-
-    def _record(self, request: Request) -> None:
-        for one in local_engine().sample([request], generation(LOCAL, GeneratorOptions()).params):
-            if one.error:
-                raise QuorumError(one.error)
-            key = key_of(request.prompt, request.seeds[one.sample])
-            self._records.add(key, text=one.text, num_tokens=one.num_tokens, finish_reason=one.finish_reason)
+def values_file(key: str) -> Path:
+    """Where a verdict's `values` are cached. They are too large for the repository."""
+    return models_folder().with_name("values") / f"{key}.npy"
 
 
 class RecordedVerdicts:
@@ -88,13 +56,54 @@ class RecordedVerdicts:
         self._records = Records(path)
 
     def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
-        logits = [self._logit(message, reply, labels) for reply in replies]
+        logits = [self._record(message, reply, labels)["logit"] for reply in replies]
         return [(None if logit is None else (logit, 0.0), 0) for logit in logits]
 
-    def _logit(self, message: str, reply: str, labels: Sequence[str]) -> float | None:
+    def _record(self, message: str, reply: str, labels: Sequence[str]) -> Record:
         key = key_of(message, reply)
-        if key not in self._records:
-            ((logprobs, _),) = local_engine().reply_logprobs(message, [reply], labels)
-            self._records.add(key, logit=None if logprobs is None else round(logprobs[0] - logprobs[1], 4))
-        logit: float | None = self._records[key]["logit"]
-        return logit
+        if key in self._records:
+            return self._records[key]
+        verdict = model.verdict(message, reply, labels)
+        if verdict is None:
+            self._records.add(key, logit=None, untrained=None)
+        else:
+            values_file(key).parent.mkdir(exist_ok=True)
+            np.save(values_file(key), verdict.values)
+            self._records.add(key, logit=round(verdict.logit, 4), untrained=round(verdict.untrained, 4))
+        return self._records[key]
+
+
+class RecordedSamples:
+    """A generator that asks the local model only for samples that are not recorded. They have its own settings.
+
+    Args:
+        verdicts: gets each new sample at once, because reading it later would take half as long as writing it.
+    """
+
+    name = LOCAL
+
+    def __init__(self, path: Path, verdicts: RecordedVerdicts) -> None:
+        self._records, self._evaluator = Records(path), LocalEvaluator(verdicts)
+
+    def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
+        for number, request in enumerate(requests):
+            keys = {seed: key_of(request.prompt, seed) for seed in request.seeds}
+            missing = tuple(seed for seed in request.seeds if keys[seed] not in self._records)
+            if missing:
+                self._record(replace(request, seeds=missing, samples=()))
+            for sample, seed in enumerate(request.seeds):
+                one = self._records[keys[seed]]
+                yield Completion(number, sample, one["text"], one["num_tokens"], 0, one["finish_reason"])
+
+    def recorded(self, request: Request) -> list[Record]:
+        """Those samples of a request that are recorded."""
+        keys = [key_of(request.prompt, seed) for seed in request.seeds]
+        return [self._records[key] for key in keys if key in self._records]
+
+    def _record(self, request: Request) -> None:
+        before, after = PROMPTS["boxed"].split(PLACEHOLDER)
+        problem = request.prompt.removeprefix(before).removesuffix(after)
+        for one in model.write(request):
+            key = key_of(request.prompt, request.seeds[one.sample])
+            self._records.add(key, text=one.text, num_tokens=one.num_tokens, finish_reason=one.finish_reason)
+            self._evaluator.score(problem, [one.text])

@@ -1,24 +1,16 @@
 """The study of `make serve`, by its records."""
 
 import json
-from pathlib import Path
 
 import pytest
 
 from lab.studies.cascade.problems import DATA as DEVELOPMENT
-from lab.studies.served import development, records
+from lab.studies.served import held_out, model, record, records
 from lab.studies.served.record import SETS, problems
+from quorum.models.protocols import Completion
+from quorum.problems import ProblemRow
 from quorum.problems.held_out import problem_hash
-
-PAGE = Path(__file__).parents[3] / "docs" / "results.md"
-
-
-@pytest.mark.slow
-def test_the_manual_shows_the_replayed_table(monkeypatch):
-    monkeypatch.setattr(
-        records, "local_engine", lambda: pytest.fail("record new verdicts: python -m lab.studies.served")
-    )
-    assert str(development.table()) in PAGE.read_text(encoding="utf-8")
+from quorum.solving.defaults import SLOW_RACE
 
 
 def test_no_test_question_is_in_a_development_set():
@@ -32,3 +24,31 @@ def test_recording_continues_after_an_unfinished_line(tmp_path):
     (path := tmp_path / "records.jsonl").write_text('{"key": "a", "logit": 1}\n{"key": "b", "lo')
     records.Records(path).add("c", logit=3)
     assert records.Records(path) == {"a": {"key": "a", "logit": 1}, "c": {"key": "c", "logit": 3}}
+
+
+def test_versions_share_their_samples_and_the_table_needs_no_model(tmp_path, monkeypatch):
+    def one_question(name):
+        return [ProblemRow(id=name, problem=f"What is 347 * 286? ({name})", expected_answer="99242")]
+
+    def write(request):
+        seeds.extend(request.seeds)
+        text = "347 * 286 = 99142, so the answer is \\boxed{99142}."
+        return [Completion(0, sample, text, 100, 0, "stop") for sample in range(len(request.seeds))]
+
+    seeds = []
+    monkeypatch.setattr(record, "problems", one_question)
+    monkeypatch.setattr(held_out, "problems", one_question)
+    monkeypatch.setattr(model, "write", write)
+    monkeypatch.setattr(model, "verdict", lambda *_: None)
+    record.record(SLOW_RACE, None, tmp_path)
+    assert (len(seeds), held_out.table(tmp_path)) == (6, None)
+
+    record.record("none", held_out.RELEASED, tmp_path)
+    assert len(seeds) == len(set(seeds)) == 24
+
+    monkeypatch.setattr(model, "write", lambda _: pytest.fail("a sample is missing"))
+    monkeypatch.setattr(model, "verdict", lambda *_: pytest.fail("a verdict is missing"))
+    table = held_out.table(tmp_path)
+    row = dict(zip(table.head, table.rows[0], strict=True))
+    assert (row["one sample, %"], row["vote, %"], row["`make serve`, %"]) == ("0.0", "0.0", "100.0")
+    assert (row["time"], row["time of 0.6.0"]) == ("1.72", "6.88")

@@ -1,0 +1,115 @@
+"""Compare `make serve` with one plain sample, the plain vote and version 0.6.0, question by question.
+
+Time is counted in tokens of a sample that runs alone.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from statistics import fmean
+from typing import TypeVar
+
+import numpy as np
+
+from lab.studies.recalculation.races import FURTHER_COST
+from lab.studies.served.records import Record
+from quorum.answers import is_correct
+from quorum.models.protocols import MAX_CHAT_TOKENS
+from quorum.problems import ProblemRow
+from quorum.programs.solutions import read_solution
+from quorum.reranking.candidates import candidate_set, tie_order
+from quorum.reranking.display.numbers import percent
+from quorum.reranking.recalculation import recalculated
+from quorum.reranking.report.gains import gain
+from quorum.types import Candidate
+
+READING_COST = 0.5  # of a token, in tokens that are written
+Item = TypeVar("Item")
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """An answer, and the time that it took."""
+
+    answer: str | None
+    time: float
+
+
+@dataclass(frozen=True)
+class Comparison:
+    """One question.
+
+    Attributes:
+        plain: all recorded samples for the question as it was typed, without corrections.
+        released: the outcome of version 0.6.0.
+    """
+
+    row: ProblemRow
+    plain: Sequence[Candidate]
+    current: Outcome
+    released: Outcome
+
+
+def pairs(samples: Sequence[Item]) -> Iterator[list[Item]]:
+    for start in range(0, len(samples), 2):
+        yield list(samples[start : start + 2])
+
+
+def writing_time(lengths: Sequence[int]) -> float:
+    """Of samples with so many tokens, which are written two at a time."""
+    time = 0.0
+    for pair in pairs(lengths):
+        *shorter, longest = sorted(pair)
+        time += longest + FURTHER_COST[2] * sum(shorter)
+    return time
+
+
+def answering_time(drawn: Sequence[Candidate], scored: Sequence[Candidate]) -> float:
+    """It counts the whole of each corrected sample that the verifier reads again."""
+    num_reread = sum(candidate.num_tokens or 0 for candidate in scored if candidate.corrections)
+    return writing_time([candidate.num_tokens or 0 for candidate in drawn]) + READING_COST * num_reread
+
+
+def as_written(row: ProblemRow, records: Sequence[Record]) -> list[Candidate]:
+    samples = []
+    for sample, one in enumerate(records):
+        finish_reason = "length" if one["num_tokens"] >= MAX_CHAT_TOKENS else "stop"
+        answer = read_solution(one["text"], problem=row.problem, finish_reason=finish_reason).answer
+        samples.append(Candidate(sample, answer, generation=one["text"], num_tokens=one["num_tokens"]))
+    return samples
+
+
+def is_right(row: ProblemRow, answer: str | None) -> bool:
+    return bool(is_correct(answer, problem=row.problem, expected=row.expected_answer or ""))
+
+
+def vote_accuracy(row: ProblemRow, written: Sequence[Candidate]) -> float:
+    """Of the majority vote on all recorded samples as they were written, with ties split evenly."""
+    clusters = candidate_set(row.problem, written, order=tie_order(0, row.problem, fallback=row.id)).clusters
+    most = max(map(len, clusters), default=0)
+    return fmean([is_right(row, cluster.answer) for cluster in clusters if len(cluster) == most] or [False])
+
+
+def recalculated_vote_accuracy(question: Comparison) -> float:
+    """What the same samples give without a verifier."""
+    corrected = [recalculated(candidate, question.row.problem) for candidate in question.plain]
+    return vote_accuracy(question.row, corrected)
+
+
+def line(title: str, questions: Sequence[Comparison]) -> dict[str, str]:
+    # Every race draws the first two samples, so they are a fair draw of plain ones.
+    first = [(one.row, candidate) for one in questions for candidate in one.plain[:2]]
+    plain_time = fmean(candidate.num_tokens or 0 for _, candidate in first)
+    vote_P = np.array([vote_accuracy(one.row, one.plain) for one in questions])
+    current_P = np.array([is_right(one.row, one.current.answer) for one in questions], dtype=float)
+    released_P = np.array([is_right(one.row, one.released.answer) for one in questions], dtype=float)
+    return {
+        "questions": f"{title}, {len(questions)}",
+        "one sample, %": percent(fmean(is_right(row, candidate.answer) for row, candidate in first)),
+        "vote, %": percent(vote_P.mean()),
+        "recalculated vote, %": percent(fmean(map(recalculated_vote_accuracy, questions))),
+        "`make serve`, %": percent(current_P.mean()),
+        "gain": gain(current_P, vote_P),
+        "time": f"{fmean(one.current.time for one in questions) / plain_time:.2f}",
+        "gain over 0.6.0": gain(current_P, released_P),
+        "time of 0.6.0": f"{fmean(one.released.time for one in questions) / plain_time:.2f}",
+    }
