@@ -25,6 +25,7 @@ class EquationEvaluator(BaseEvaluator):
 
     name = "equations"
     num_tokens = 0
+    rereads_corrections = True  # like the local verifier
 
     def score(self, problem: str, solutions: Sequence[str]) -> list[float | None]:
         self.num_tokens += sum(len(text.split()) for text in solutions)

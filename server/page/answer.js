@@ -81,7 +81,10 @@ export function showStrategies(run, explained) {
   const chosen = run.chosen && explained.clusters.find((one) => one.cluster === run.chosen.number);
   const own = chosen && !isListed && { label: run.byReranker ? "Reranker" : run.result.strategy,
     meaning: run.result.description || "", sample: run.result.sample, answer: chosen.answer };
-  const rows = [...(own ? [own] : []), ...listed].map((row) => {
+  // If the samples agree, the strategy that was used has chosen without a score.
+  const withChoice = (row) => chosen && row.sample === null && isListed && row.name === run.result.strategy
+    ? { ...row, sample: run.result.sample, answer: chosen.answer } : row;
+  const rows = [...(own ? [own] : []), ...listed.map(withChoice)].map((row) => {
     const group = row.sample === null ? null : run.groups.get(run.candidates.get(row.sample).cluster);
     const same = group !== null && group === run.chosen;
     const used = isListed ? row.name === run.result.strategy : row === own;

@@ -254,6 +254,17 @@ def test_shows_what_each_strategy_chooses(written: Written, visiting: Open) -> N
     assert "−2 votes" in visit.page.locator("#answer dl").inner_text()
 
 
+def test_the_used_strategy_shows_an_answer_that_needed_no_score(written: Written, visiting: Open) -> None:
+    written.write([r"347 * 286 = 99142, so it is \boxed{99142}."])
+    visit = visiting(written.url)
+    changes = {"n": 2, "recalculate": True, "strategy": "w.rr"}
+    visit.page.route("**/v1/solve", lambda route: route.continue_(post_data=route.request.post_data_json | changes))
+    visit.ask("What is 347 * 286?")
+    visit.done()
+    expect(visit.page.locator("#strategy-rows")).to_contain_text("no scores")
+    expect(visit.page.locator("#strategy-rows .used")).to_contain_text("99242")
+
+
 def test_says_why_there_is_no_answer(written: Written, visiting: Open) -> None:
     written.write(["I cannot say"])
     visit = visiting(written.url)
