@@ -152,4 +152,5 @@ class Progress:
         left_s = int(max(self._total - self._done, 0) / rate)
         left = f"{left_s // 3600}:{left_s // 60 % 60:02}:{left_s % 60:02}"
         tokens = f", {self._tokens / elapsed_s:,.0f} tokens/s" if self._tokens else ""
-        return f"{self._done:,} of {self._total:,} {self._what}, {rate:,.1f} {self._what}/s{tokens}, {left} left"
+        speed = f"{rate:,.1f} {self._what}/s" if rate >= 1 else f"{60 * rate:.1f} {self._what}/min"
+        return f"{self._done:,} of {self._total:,} {self._what}, {speed}{tokens}, {left} left"
