@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from quorum.api.reports import compare, report
+from quorum.api.reports import compare
 from quorum.api.sample_data import grade_samples
 from quorum.pipelines.sequential.recipe import GENERATOR
 from quorum.reranking.display.names import title
@@ -17,6 +17,7 @@ from quorum.reranking.report import findings
 from quorum.reranking.report.comparison import RunComparison, comparison_markdown
 from quorum.reranking.report.gains import gain
 from quorum.reranking.report.markdown import table, table_note
+from quorum.reranking.report.report import Report, build_report, estimate_all
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 from quorum.samples.write import atomic_file
 from quorum.types import FloatArray
@@ -50,7 +51,7 @@ def compare_samples(settings: Mapping[str, Any], folder: Path) -> None:
         replace(compare(settings[a], settings[b], strategy=METRICS), a=a, b=b, a_files=(), b_files=())
         for a, b in COMPARED
     ]
-    reranked = report(settings[SCORES], k=DEFAULT_K, top_n=DEFAULT_TOP_N, page_mb=0)
+    reranked = _evaluator_report(settings[SCORES])
     text = conclusion(comparisons[0])
     gained, ranking = f"{findings.conclusion(reranked)}.", " ".join(findings.about_scores(reranked))
     stages = str(stage_table(settings))
@@ -77,6 +78,14 @@ def compare_samples(settings: Mapping[str, Any], folder: Path) -> None:
     }
     with atomic_file(folder / "comparison.json") as file:
         file.write(json.dumps(content, ensure_ascii=False, indent=1, allow_nan=False).encode() + b"\n")
+
+
+def _evaluator_report(scores: Path) -> Report:
+    """Without a learned reranker: it would learn from the test problems, which may be variations of each other."""
+    samples = grade_samples(scores)
+    ks, top_ns = [DEFAULT_K], [DEFAULT_TOP_N]
+    estimates = estimate_all(samples.graded, ks=ks, top_ns=top_ns, seed=0)
+    return build_report(samples.graded, estimates, policy=samples.policy, ks=ks, top_ns=top_ns)
 
 
 def conclusion(compared: RunComparison) -> str:

@@ -41,6 +41,7 @@ def test_the_chain_ends_with_its_gains_and_a_command_that_gives_probabilities(ch
     assert main(chain) == 0
     said = capsys.readouterr().err
     assert re.search(r"self-sampling, greedy .* SSFT, greedy.*\n.*control, greedy .* self-sampling, greedy", said)
+    assert "Reranker" not in Path("out/comparison.md").read_text()
     assert read_card(Path("out/evaluator")).prompt == PROGRAM_VERDICT.template
     found = next(Path("out/stages").glob("found-*/solutions.jsonl")).read_text()
     assert "answer=3-2" in found
