@@ -6,7 +6,7 @@ A reranker does not know which model wrote a solution, except in the column that
 """
 
 import argparse
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from unittest.mock import patch
 
@@ -45,33 +45,37 @@ SCORED = (
 
 def gains() -> Iterator[str]:
     """The cross-validated gain on every set."""
-    head = "problems x samples", "vote, %", "reranker", "with 4 samples", "weighted vote", "knowing the model"
     for names in (WORD_PROBLEMS, RECENT_MODELS, GYM, zero_eval.GROUPS):
-        yield from _head("solutions by", *head)
-        means = []
-        for name in names:
-            data, knowing = dataset(name), CrossValidation(dataset(name))
-            validation, subsets, whole = knowing.without_models(), data.subsets, slice(len(data.problems))
-            right_Q, vote_Q = validation.outcomes
-            weights_A = subsets.answer_sum(np.concatenate(validation.solution_scores)[subsets.sample_D])
-            weighted_P = chance_right(subsets, weights_A[None], data.is_right_S)[whole]
-            differences = (
-                (right_Q - vote_Q)[whole],
-                (right_Q - vote_Q)[subsets.sizes_Q == 4],
-                weighted_P - vote_Q[whole],
-            )
-            means.append([found.mean() for found in differences])
-            yield _row(
-                title(name),
-                f"{len(data.problems):,} x {round(data.samples.sizes_P.mean())}",
-                percent(vote_Q[whole].mean()),
-                gain(right_Q[whole], vote_Q[whole]),
-                *map(points, means[-1][1:]),
-                points(knowing.gain.points) if data.levels[MODEL_LEVEL] else "",
-            )
-        if len(means) > 1:
-            yield _row("mean", "", "", *map(points, np.mean(means, axis=0)), "")
+        yield from gains_on(names)
         yield ""
+
+
+def gains_on(names: Iterable[str]) -> Iterator[str]:
+    head = "problems x samples", "vote, %", "reranker", "with 4 samples", "weighted vote", "knowing the model"
+    yield from _head("solutions by", *head)
+    means = []
+    for name in names:
+        data, knowing = dataset(name), CrossValidation(dataset(name))
+        validation, subsets, whole = knowing.without_models(), data.subsets, slice(len(data.problems))
+        right_Q, vote_Q = validation.outcomes
+        weights_A = subsets.answer_sum(np.concatenate(validation.solution_scores)[subsets.sample_D])
+        weighted_P = chance_right(subsets, weights_A[None], data.is_right_S)[whole]
+        differences = (
+            (right_Q - vote_Q)[whole],
+            (right_Q - vote_Q)[subsets.sizes_Q == 4],
+            weighted_P - vote_Q[whole],
+        )
+        means.append([found.mean() for found in differences])
+        yield _row(
+            title(name),
+            f"{len(data.problems):,} x {round(data.samples.sizes_P.mean())}",
+            percent(vote_Q[whole].mean()),
+            gain(right_Q[whole], vote_Q[whole]),
+            *map(points, means[-1][1:]),
+            points(knowing.gain.points) if data.levels[MODEL_LEVEL] else "",
+        )
+    if len(means) > 1:
+        yield _row("mean", "", "", *map(points, np.mean(means, axis=0)), "")
 
 
 def calibration() -> Iterator[str]:

@@ -3,9 +3,8 @@
     python -m lab.studies.results
 
 `quorum/embedded/demo_samples.jsonl.gz` has solutions by Qwen2.5-Coder-0.5B-Instruct. The files in `lab/studies/data/`
-are from `lab/studies/probe_study.py`, except for `humaneval.jsonl.gz`, `mbpp.jsonl.gz` and
-`mbpp_self_trained.jsonl.gz`, which have the test results of its programs; and `rest_em_*.jsonl.gz`, which have its
-answers before and after self-training on GSM8K.
+are from `lab/studies/probe_study.py`, except for `humaneval.jsonl.gz` and `mbpp.jsonl.gz`, which have the test results
+of its programs; `rest_em_round_2.jsonl.gz`, which has its answers after self-training on GSM8K; and `olmo.jsonl.gz`.
 """
 
 import re
@@ -42,11 +41,6 @@ GENERATORS = {
     "mistral": "Mistral 7B",
     "llama": "LLaMA 7B and 13B",
     "qwen": "Qwen2.5-Coder-0.5B",
-}
-REST_EM = {
-    "one_round": "after a single round with 8 samples per problem",
-    "round_1": "after round 1 with 4 samples per problem",
-    "round_2": "after round 2 with 4 more",
 }
 
 
@@ -152,28 +146,12 @@ def programs() -> Iterator[str]:
         yield f"| {stem(name, None)} minus Maj1 | {OWN_SCORES[score]} | {gains} |"
 
 
-def self_trained() -> Iterator[str]:
-    """The small model on MBPP, before and after it learned from its own correct programs for HumanEval."""
-    before, after = (graded(STUDY / f"{name}.jsonl.gz", "mean_token_prob") for name in ("mbpp", "mbpp_self_trained"))
-    old, new = (estimates(problems)["mean"].values for problems in (same_problems(before, after), after))
-    yield (
-        f"{100 * new.mean():.1f}% of its programs for MBPP were correct, and {100 * old.mean():.1f}% before, a "
-        f"difference of {gain(new, old)} points"
-    )
-
-
 def rest_em() -> Iterator[str]:
     """The small model on GSM8K, before and after it learned from its own correct solutions to other problems."""
-    after = {model: graded(STUDY / f"rest_em_{name}.jsonl.gz", PROBE) for name, model in REST_EM.items()}
-    last = REST_EM["round_2"]
-    found = {"before": graded(OWN, PROBE), **after}
-    correct = {
-        model: estimates(same_problems(problems, after[last]))["mean"].values for model, problems in found.items()
-    }
-    yield "| GSM8K | correct solutions, % (95% interval) | round 2 minus this |"
-    yield "| --- | --- | --- |"
-    for model, values in correct.items():
-        yield f"| {model} | {accuracy(values)} | {'' if model == last else gain(correct[last], values)} |"
+    after = graded(STUDY / "rest_em_round_2.jsonl.gz", PROBE)
+    before = same_problems(graded(OWN, PROBE), after)
+    before_P, after_P = (estimates(problems)["mean"].values for problems in (before, after))
+    yield f"Two rounds of ReST-EM on GSM8K gain {gain(after_P, before_P)} points over {accuracy(before_P)}%."
 
 
 def same_problems(problems: Sequence[GradedProblem], others: Sequence[GradedProblem]) -> Sequence[GradedProblem]:
@@ -193,7 +171,7 @@ def estimates(problems: Sequence[GradedProblem]) -> dict[str, Estimate]:
     return {"mean" if e.name == "pass" and e.n == 1 else e.name: e for e in found if e.n > 1 or e.name == "pass"}
 
 
-TABLES = (own_samples, probes, transfer, trained, programs, self_trained, rest_em)
+TABLES = (own_samples, probes, transfer, trained, programs, rest_em)
 
 if __name__ == "__main__":
     print("\n\n".join("\n".join(table()) for table in TABLES))

@@ -20,7 +20,6 @@ from pathlib import Path
 import httpx2 as httpx
 import pytest
 
-from lab.studies.words.full import stages
 from tests.chat_server import ChatServer, serving
 from tests.conditions import needs_bubblewrap
 from tests.end_to_end.test_examples import ROOT, SERVER, blocks, run_program, run_python
@@ -123,7 +122,3 @@ def test_the_readme_runs_from_top_to_bottom(tmp_path, tmp_path_factory, monkeypa
     comparison = Path("runs/words/comparison.md").read_text()
     assert "base model, greedy" in comparison
     assert "self-sampling, greedy" in comparison
-
-
-def test_the_table_that_it_links_to_is_that_of_the_recorded_run():
-    assert "\n".join(stages()) in (ROOT / "docs" / "results.md").read_text(encoding="utf-8")

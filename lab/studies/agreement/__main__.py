@@ -18,9 +18,9 @@ from quorum.reranking.display.tables import Table
 
 def columns(before: Sequence[Graded], now: Sequence[Graded]) -> dict[str, list[bool]]:
     return {
-        "before": [grade.is_right for grade in before],
-        "now, exact": [grade.is_exact for grade in now],
-        "now": [grade.is_right for grade in now],
+        "Quorum, exact": [grade.is_exact for grade in now],
+        "Quorum, with the source's tolerance": [grade.is_right for grade in now],
+        "the other commit": [grade.is_right for grade in before],
     }
 
 
@@ -52,7 +52,7 @@ def print_examples(name: str, cases: Sequence[Case], before: Sequence[Graded], n
 
 def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--against", default="HEAD", metavar="COMMIT", help="the grader `before` (default: HEAD)")
+    parser.add_argument("--against", default="HEAD", metavar="COMMIT", help="the other commit (default: HEAD)")
     parser.add_argument("--sources", nargs="+", choices=SOURCES, default=list(SOURCES))
     parser.add_argument("--show", type=int, default=0, metavar="N", help="print N changed and N disputed grades each")
     args = parser.parse_args(arguments)

@@ -38,7 +38,7 @@ from quorum.seeds import sample_seed
 NUM_SAMPLES = 4
 DATA = Path(__file__).with_name("data")
 PUBLIC = {"chatgpt": "samples/gsm8k_chatgpt_k13.jsonl.gz", "gemini": VERDICTS_FILE}
-SETS = ("gsm8k-train", "math-train", "chatgpt-train", "gsm8k-test", "math-test", "chatgpt-test", "gemini-test")
+SETS = ("gsm8k-train", "chatgpt-train", "gsm8k-test", "math-test", "chatgpt-test", "gemini-test")
 Record = dict[str, Any]  # one problem, with its `samples`
 
 

@@ -1,9 +1,8 @@
-"""What the default of `local` gains on the test sets, by replay. Needs no model.
+"""What recalculation gains on SmolLM3's samples, beside the verifier and Python. Needs no model.
 
     python -m lab.studies.recalculation
 
-A race ends after the four recorded samples, where the server would draw up to eight. MATH has verdicts only where they
-can change a grade, so its samples are not counted.
+The verifier chooses among the samples as they were written, in a race that ends after the four recorded ones.
 """
 
 from itertools import groupby
@@ -52,8 +51,7 @@ def with_python(name: str) -> tuple[str, str]:
 def measured(name: str, rows: list[Row]) -> dict[str, str]:
     written = as_served(rows, recalculate=False)
     plain, verified_P = estimates(written), replayed(written, CPU_SLOTS)[0]
-    corrected = as_served(rows)
-    default_P, samples_P, _ = replayed(corrected, CPU_SLOTS)
+    corrected = estimates(as_served(rows))
     stated, printed = with_python(name)
     stays_right = [is_right for _, was_right, is_right in graded(rows) if was_right]
     return {
@@ -61,12 +59,10 @@ def measured(name: str, rows: list[Row]) -> dict[str, str]:
         "problems": f"{len(written)} of {NUM_PROBLEMS}",
         "one sample": percent(plain["mean"].mean),
         "vote": percent(plain[VOTE].mean),
+        "one recalculated": percent(corrected["mean"].mean),
+        "recalculated vote": percent(corrected[VOTE].mean),
+        "over the vote": gain(corrected[VOTE].values, plain[VOTE].values),
         "verifier": percent(verified_P.mean()),
-        "one recalculated": percent(estimates(corrected)["mean"].mean),
-        "recalculated vote": percent(estimates(corrected)[VOTE].mean),
-        "default": percent(default_P.mean()),
-        "over the vote": gain(default_P, plain[VOTE].values),
-        "samples": "" if name == MATH else f"{samples_P.mean():.1f}",
         "one with Python": stated,
         "or its output": printed,
         "spoilt": f"{stays_right.count(False)} of {len(stays_right)}",

@@ -56,7 +56,7 @@ def measured(name: str, found: Sequence[Outcome]) -> dict[str, str]:
         "number": f"{len(found):,}",
         "written": percent(before.mean()),
         "recalculated": percent(after.mean()),
-        "gain": f"{100 * (after - before).mean():+.2f}" if name == "all" else gain(after, before),
+        "gain": f"{100 * (after - before).mean():+.1f}" if name == "all" else gain(after, before),
         "mended": str((after > before).sum()),
         "spoilt": f"{(after < before).sum()} of {before.sum():,.0f}",
     }
