@@ -80,7 +80,7 @@ def test_the_readme():
         *scored,
     ]
     assert shown(README, "What it gains") == [[f"{figure}%" for figure in row] for row in expected]
-    assert f"starts at {by_stage['base model, greedy'][1]}%" in (ROOT / README).read_text(encoding="utf-8")
+    assert f"Untrained, it gets {by_stage['base model, greedy'][1]}%" in (ROOT / README).read_text(encoding="utf-8")
 
 
 def test_the_readmes_row_is_read_with_its_score():
