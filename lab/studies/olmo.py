@@ -24,12 +24,13 @@ from quorum.samples import Row, read_rows
 
 MODEL = "allenai/OLMo-2-0425-1B-Instruct"
 NUM_SAMPLES = 4
-OPTIONS = ("--generator", MODEL, "--precision", "fp32", "--n", str(NUM_SAMPLES), "--temperature", "0.7")
+SAMPLING = ("--temperature", "0.7", "--max-tokens", "512")  # as for the published figures
+OPTIONS = ("--generator", MODEL, "--precision", "fp32", "--n", str(NUM_SAMPLES), *SAMPLING)
 IDS = [f"gsm8k-test-{number}" for number in range(100)]
 PROBLEMS_AT_A_TIME = 10  # an interruption loses at most these
 RECORDS = STUDY / "olmo.jsonl.gz"
 FIELDS = ("id", "sample", "problem", "expected_answer", "generation", "num_generated_tokens", "finish_reason")
-# On 500 test problems, at temperature 0.7. Source: `results/overnight_summary.md` of ignoreandfly/implicit-adaptation.
+# On 500 test problems. Source: `results/overnight_summary.md` of ignoreandfly/implicit-adaptation.
 PUBLISHED = {"mean": ("one sample", 67.5), "maj1": ("vote of four", 72.4), "pass": ("any of four is right", 82.6)}
 
 
