@@ -1,6 +1,7 @@
 """The study of OLMo resumes from its records. The embedded generator takes the model's place."""
 
 import json
+from pathlib import Path
 
 import pytest
 
@@ -21,3 +22,7 @@ def test_samples_only_what_is_missing_and_gives_no_figure_before_the_end(tmp_pat
     olmo.sample(tmp_path / "problems.jsonl")
     assert [row.generation == "Answer: 7" for row in olmo.recorded()] == [True] * 4 + [False] * 4
     assert "vote of four" in olmo.result()
+
+
+def test_the_study_shows_the_recorded_figures():
+    assert olmo.result() in (Path(olmo.__file__).parent / "README.md").read_text(encoding="utf-8")
