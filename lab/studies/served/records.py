@@ -102,7 +102,8 @@ class RecordedSamples:
 
     def _record(self, request: Request) -> None:
         before, after = PROMPTS["boxed"].split(PLACEHOLDER)
-        problem = request.prompt.removeprefix(before).removesuffix(after)
+        ((_, message),) = request.messages
+        problem = message.removeprefix(before).removesuffix(after)
         for one in model.write(request):
             key = key_of(request.prompt, request.seeds[one.sample])
             self._records.add(key, text=one.text, num_tokens=one.num_tokens, finish_reason=one.finish_reason)

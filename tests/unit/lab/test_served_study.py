@@ -32,16 +32,18 @@ def test_versions_share_their_samples_and_the_table_needs_no_model(tmp_path, mon
 
     def write(request):
         seeds.extend(request.seeds)
+        asked.add(request.messages[0][1])
         text = "347 * 286 = 99142, so the answer is \\boxed{99142}."
         return [Completion(0, sample, text, 100, 0, "stop") for sample in range(len(request.seeds))]
 
-    seeds = []
+    seeds, asked, judged = [], set(), set()
     monkeypatch.setattr(record, "problems", one_question)
     monkeypatch.setattr(held_out, "problems", one_question)
     monkeypatch.setattr(model, "write", write)
-    monkeypatch.setattr(model, "verdict", lambda *_: None)
+    monkeypatch.setattr(model, "verdict", lambda message, *_: judged.add(message))
     record.record(SLOW_RACE, None, tmp_path)
     assert (len(seeds), held_out.table(tmp_path)) == (6, None)
+    assert judged == asked  # or the verdict would not find its sample in the cache
 
     record.record("none", held_out.RELEASED, tmp_path)
     assert len(seeds) == len(set(seeds)) == 24
