@@ -10,10 +10,10 @@ from typing import Any
 
 import numpy as np
 
+from lab.studies.public_data.repositories import cache_folder
 from lab.studies.served import model
 from quorum.evaluator.local import LocalEvaluator
 from quorum.loading.local import LOCAL
-from quorum.models.llama_cpp.download import models_folder
 from quorum.models.protocols import Completion, ReplyScore, Request, SamplingParams
 from quorum.problems.templates import PLACEHOLDER, PROMPTS
 
@@ -44,7 +44,7 @@ class Records(dict[str, Record]):
 
 def values_file(key: str) -> Path:
     """Where a verdict's `values` are cached. They are too large for the repository."""
-    return models_folder().with_name("values") / f"{key}.npy"
+    return cache_folder().with_name("values") / f"{key}.npy"
 
 
 class RecordedVerdicts:
@@ -67,7 +67,7 @@ class RecordedVerdicts:
         if verdict is None:
             self._records.add(key, logit=None, untrained=None)
         else:
-            values_file(key).parent.mkdir(exist_ok=True)
+            values_file(key).parent.mkdir(parents=True, exist_ok=True)
             np.save(values_file(key), verdict.values)
             self._records.add(key, logit=round(verdict.logit, 4), untrained=round(verdict.untrained, 4))
         return self._records[key]
