@@ -89,6 +89,13 @@ def said_if_slow(describe: Callable[[], str]) -> Iterator[None]:
         watcher.join()
 
 
+def rate_text(per_s: float, what: str) -> str:
+    """`2.0 samples/s`. Slow work is counted by the minute, so that its rate does not round to zero."""
+    if per_s >= 1:
+        return f"{per_s:,.1f} {what}/s"
+    return f"{60 * per_s:.2g} {what}/min"
+
+
 class Progress:
     """Progress of work whose size is known: share done, rate and time left. Use it in a `with` block.
 
@@ -152,5 +159,4 @@ class Progress:
         left_s = int(max(self._total - self._done, 0) / rate)
         left = f"{left_s // 3600}:{left_s // 60 % 60:02}:{left_s % 60:02}"
         tokens = f", {self._tokens / elapsed_s:,.0f} tokens/s" if self._tokens else ""
-        speed = f"{rate:,.1f} {self._what}/s" if rate >= 1 else f"{60 * rate:.1f} {self._what}/min"
-        return f"{self._done:,} of {self._total:,} {self._what}, {speed}{tokens}, {left} left"
+        return f"{self._done:,} of {self._total:,} {self._what}, {rate_text(rate, self._what)}{tokens}, {left} left"

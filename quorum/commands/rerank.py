@@ -30,7 +30,7 @@ from quorum.reranking.display.numbers import counted
 from quorum.reranking.strategies import VOTE, WEIGHTED_VOTE
 from quorum.runs.pool import num_workers
 from quorum.samples.write import is_stream
-from quorum.terminal import Progress, inert, say, with_progress
+from quorum.terminal import Progress, inert, rate_text, say, with_progress
 
 if TYPE_CHECKING:
     from quorum.reranking.batch.rows import RerankSummary
@@ -93,7 +93,7 @@ def run(args: argparse.Namespace) -> int:
     if not args.quiet:
         num_rows, took_s = summary.counts.num_rows, time.monotonic() - start
         size = f"{counted(summary.num_problems, 'problem')}, {counted(num_rows, 'sample')}"
-        print(f"{size}, {num_rows / took_s:,.0f} samples/s", file=sys.stderr)
+        print(f"{size}, {rate_text(num_rows / took_s, 'samples')}", file=sys.stderr)
         for line in _outcome(summary, args):
             print(line, file=sys.stderr)
     return 1 if summary.num_unscored else 0

@@ -55,7 +55,7 @@ def pairs(samples: Sequence[Item]) -> Iterator[list[Item]]:
 
 
 def writing_time(lengths: Sequence[int]) -> float:
-    """Of samples with so many tokens, which are written two at a time."""
+    """The time to write samples of these lengths, two at a time."""
     time = 0.0
     for pair in pairs(lengths):
         *shorter, longest = sorted(pair)
@@ -64,7 +64,7 @@ def writing_time(lengths: Sequence[int]) -> float:
 
 
 def answering_time(drawn: Sequence[Candidate], scored: Sequence[Candidate]) -> float:
-    """It counts the whole of each corrected sample that the verifier reads again."""
+    """The time to write the samples, and to read the whole of each corrected one that was scored."""
     num_reread = sum(candidate.num_tokens or 0 for candidate in scored if candidate.corrections)
     return writing_time([candidate.num_tokens or 0 for candidate in drawn]) + READING_COST * num_reread
 
@@ -83,7 +83,7 @@ def is_right(row: ProblemRow, answer: str | None) -> bool:
 
 
 def vote_accuracy(row: ProblemRow, written: Sequence[Candidate]) -> float:
-    """Of the majority vote on all recorded samples as they were written, with ties split evenly."""
+    """The chance that the majority vote is right, with ties split evenly."""
     clusters = candidate_set(row.problem, written, order=tie_order(0, row.problem, fallback=row.id)).clusters
     most = max(map(len, clusters), default=0)
     return fmean([is_right(row, cluster.answer) for cluster in clusters if len(cluster) == most] or [False])

@@ -77,7 +77,7 @@ class Reader:
         return Verdict(trained[0] - trained[1], untrained[0] - untrained[1], values)
 
     async def _mean_values(self, message: str, reply: str) -> NDArray[np.float16]:
-        """Of the solution in the reply that was read last."""
+        """Summarize the cached values of the solution that was just read."""
         import torch
 
         from quorum.models.pytorch.kv_cache import mean_values

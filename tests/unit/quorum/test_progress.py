@@ -18,3 +18,7 @@ def test_slow_work_is_counted_by_the_minute(num_done, shown, monkeypatch, capsys
         clock.monotonic = lambda: 120.0
         progress.add(num_done)
     assert capsys.readouterr().err.endswith(f"samples, {shown}\n")
+
+
+def test_one_sample_an_hour_is_not_shown_as_zero():
+    assert terminal.rate_text(1 / 3600, "samples") == "0.017 samples/min"

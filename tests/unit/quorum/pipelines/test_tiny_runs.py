@@ -8,11 +8,14 @@ from pathlib import Path
 import pytest
 
 from lab.studies.words import tuning
+from quorum.api.reports import report
 from quorum.cli import main
 from quorum.config import load_recipe
+from quorum.embedded import DEMO_SAMPLES
 from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.prompts import DEFAULT_VERDICT, PROGRAM_VERDICT, VerdictPrompt
 from quorum.pipelines.sequential.chain import used_problems
+from quorum.pipelines.sequential.comparison import _evaluator_report
 from quorum.pipelines.sequential.recipe import SequentialRecipe
 from tests.end_to_end import test_train_self_training as rounds
 from tests.end_to_end import test_train_sequential as sequence
@@ -124,3 +127,10 @@ def test_only_an_evaluator_whose_card_says_so_reads_results():
 def test_a_round_of_self_training():
     assert main([*rounds.COMMAND, "--set=rounds=1"]) == 0
     assert json.loads(Path("out/analysis.json").read_text())["rounds"][1]["kept"]["rows"] > 0
+
+
+@pytest.mark.slow
+def test_the_comparison_has_no_reranker_although_there_are_enough_problems_for_one():
+    scored = Path(str(DEMO_SAMPLES))
+    assert report(scored, workers=1).reranker is not None
+    assert _evaluator_report(scored).reranker is None
