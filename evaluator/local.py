@@ -81,12 +81,19 @@ def verdict_logits(engine: ReplyScorer, problem: str, solutions: Sequence[str]) 
 
     Source: arXiv:2310.10047, Eq. 7.
     """
-    message = PROMPTS["boxed"].replace(PLACEHOLDER, as_text(problem))
-    replies = [as_text(bare_solution(solution).lstrip()) + VERDICT for solution in solutions]
+    message, replies = verdict_message(problem), list(map(verdict_reply, solutions))
     return [
         (None if logprobs is None else logprobs[0] - logprobs[1], num_tokens)
         for logprobs, num_tokens in engine.reply_logprobs(message, replies, LABELS)
     ]
+
+
+def verdict_message(problem: str) -> str:
+    return PROMPTS["boxed"].replace(PLACEHOLDER, as_text(problem))
+
+
+def verdict_reply(solution: str) -> str:
+    return as_text(bare_solution(solution).lstrip()) + VERDICT
 
 
 def as_text(text: str) -> str:

@@ -4,19 +4,27 @@ import json
 import os
 import shutil
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 
 from lab.studies.local_verifier import adapters, record
+from lab.studies.own_mistakes import adapter as own_adapter
+from lab.studies.own_mistakes import read
+from lab.studies.own_mistakes.questions import Question, Solution, solutions_of
 from lab.studies.served.model import started_reader
+from lab.studies.served.records import Records
 from quorum.cli import main
+from quorum.evaluator.activated.training import ActivatedTraining
 from quorum.evaluator.local import VERDICT, verdict_logits
 from quorum.evaluator.probe.model import ValueReader
 from quorum.loading.by_name import load_evaluator
 from quorum.models.llama_cpp import convert
+from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.loading import load_model
 from quorum.models.prompts import LABELS
+from quorum.problems import ProblemRow
 from quorum.problems.templates import PLACEHOLDER, PROMPTS
 from quorum.samples import Row
 from tests.graded_samples import write_samples
@@ -83,3 +91,33 @@ def check_reader(model, adapter, expected):
         assert verdict.logit == pytest.approx(logit, abs=0.02)
         assert verdict.untrained != pytest.approx(logit, abs=0.1)
         assert verdict.values == pytest.approx(in_pytorch.numpy(), abs=0.05)
+
+
+def sums(number):
+    problem = f"What is {number} + 3?"
+    right = [Solution(problem, f"{number} + 3 = {number + 3}.{end}", True) for end in ("", " That is the sum.")]
+    wrong = Solution(problem, f"{number} * 3 = {number * 3}.", False)
+    return Question(ProblemRow(id=str(number), problem=problem), False, tuple(right), (wrong,))
+
+
+def test_slot_files_train_the_same_adapter_as_reading_in_pytorch(unrounded_model, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    mixed, settings = [sums(2), sums(7)], [f"model.from={MODEL}", "optimizer={lr: 0.001, warmup_steps: 0}"]
+    solutions = solutions_of(mixed)
+    with monkeypatch.context() as unpatched:
+        unpatched.setattr(own_adapter, "states_from", nullcontext)
+        in_pytorch = own_adapter.trained_adapter(mixed, Path("pytorch"), settings)
+
+    server = LlamaServer(unrounded_model, context=2048, adapters=[in_pytorch])
+    server.start()
+    read.read(mixed[:1], server, Records(Path("verdicts.jsonl")))  # an interrupted run
+    read.read(mixed, server, expected := Records(Path("verdicts.jsonl")))
+    assert len(Path("verdicts.jsonl").read_bytes().splitlines()) == len(solutions)
+
+    monkeypatch.setattr(ActivatedTraining, "_read", lambda *_: pytest.fail("a solution was read again"))
+    adapter = own_adapter.trained_adapter(mixed, Path("slots"), settings)
+    own_adapter.record(solutions, logits := Records(Path("logits.jsonl")), model=unrounded_model, adapter=adapter)
+    for solution in solutions:
+        assert logits[solution.key]["logit"] == pytest.approx(expected[solution.key]["logit"], abs=0.05)
+    assert max(abs(one["logit"] - one["untrained"]) for one in expected.values()) > 0.5

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from lab.studies.served.slot_files import read_values
+from lab.studies.served.slot_files import read_cache
 from quorum.errors import QuorumError
 from quorum.evaluator.local import VERDICT
 from quorum.loading.generation import generation
@@ -47,10 +47,15 @@ class Verdict:
 
 
 class Reader:
-    """Gives verdicts, one at a time."""
+    """Gives verdicts, one at a time.
+
+    Attributes:
+        last_cache: the slot file of the last verdict.
+    """
 
     def __init__(self, server: LlamaServer) -> None:
         self._server, self._lock = server, threading.Lock()
+        self.last_cache = server.folder / "cache"
         self._untrained, self._trained = LlamaClient(server), LlamaClient(server, adapter=0)
         self._connection = Connection(server.url.removesuffix("/v1"), api_key=server.api_key, timeout_s=TIMEOUT_S)
 
@@ -83,8 +88,8 @@ class Reader:
         from quorum.models.pytorch.kv_cache import mean_values
 
         async with self._server.slots.taken(transcript([message, reply])) as slot:
-            await self._trained.save(slot.number, "cache")
-        values_LTF = torch.from_numpy(read_values(self._server.folder / "cache"))
+            await self._trained.save(slot.number, self.last_cache.name)
+        values_LTF = torch.from_numpy(read_cache(self.last_cache).values_LTF)
         prompt = (await self._post("/apply-template", messages=[{"role": "user", "content": message}]))["prompt"]
         start, end = await self._num_tokens(prompt), await self._num_tokens(prompt + reply.removesuffix(VERDICT))
         return mean_values(list(values_LTF[:, None, start : max(end, start + 1)])).numpy()
@@ -94,6 +99,15 @@ class Reader:
 
     async def _post(self, path: str, **body: object) -> Any:
         return await self._connection.json(self._connection.url + path, body, max_retries=1)
+
+
+async def restore(server: LlamaServer, cache: Path, message: str, reply: str) -> None:
+    """Load a slot file for the next verdict on this reply, which then reads only what the file lacks."""
+    link = server.folder / "restored"
+    link.unlink(missing_ok=True)
+    link.symlink_to(cache)
+    async with server.slots.taken(transcript([message, reply])) as slot:
+        await LlamaClient(server).restore(slot.number, link.name)
 
 
 def started_reader(model: Path, adapter: Path) -> Reader:

@@ -1,0 +1,13 @@
+"""Print the learning curve from the records."""
+
+from lab.studies.own_mistakes.curve import table
+from lab.studies.own_mistakes.questions import questions, questions_with, solutions_of
+from lab.studies.own_mistakes.read import VERDICTS
+from lab.studies.served.records import Records
+
+verdicts = Records(VERDICTS)
+read = questions_with(lambda solution: solution.key in verdicts)
+print(
+    f"{len(solutions_of(read)):,} of {len(solutions_of(questions())):,} solutions are read, of {len(read)} questions."
+)
+print(f"\n{table()}")

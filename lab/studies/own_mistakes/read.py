@@ -1,0 +1,73 @@
+"""Let llama.cpp read each solution once, for today's verdict, the untrained one, the probe and new adapters.
+
+    python -m lab.studies.own_mistakes.read
+
+The run resumes. Its slot files take about 40 GB in Quorum's cache.
+"""
+
+import shutil
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import numpy as np
+
+from lab.studies.own_mistakes.questions import DATA, Question, Solution, questions, questions_with
+from lab.studies.served.model import Reader, restore
+from lab.studies.served.records import Records, values_file
+from quorum.models.llama_cpp.model_file import ADAPTER
+from quorum.models.llama_cpp.server import LlamaServer
+from quorum.models.llama_engine import CONTEXTS, prepare
+from quorum.models.prompts import LABELS
+from quorum.models.remote.event_loop import run
+
+VERDICTS = DATA / "verdicts.jsonl"
+
+
+def slot_file(solution: Solution) -> Path:
+    return values_file(solution.key).with_suffix(".slot")
+
+
+def cached_questions() -> list[Question]:
+    """What has been read on this machine."""
+    mixed = questions_with(lambda solution: slot_file(solution).exists())
+    if not mixed:
+        raise SystemExit("No solution is cached. First run: python -m lab.studies.own_mistakes.read")
+    return mixed
+
+
+def _pairs_first(mixed: Sequence[Question]) -> Iterator[tuple[Question, Solution]]:
+    """Each round takes another right and wrong solution of every question, so a part of the run is usable too."""
+    for number in range(max(len(question.solutions) for question in mixed)):
+        for question in mixed:
+            for solution in question.right[number : number + 1] + question.wrong[number : number + 1]:
+                yield question, solution
+
+
+def read(mixed: Sequence[Question], server: LlamaServer, verdicts: Records) -> None:
+    reader = Reader(server)
+    for question, solution in _pairs_first(mixed):
+        if slot_file(solution).exists():
+            continue
+        known = [other for other in question.solutions if slot_file(other).exists()]
+        if known:
+            run(restore(server, slot_file(known[0]), *solution.chat))
+        verdict = reader.verdict(*solution.chat, LABELS)
+        assert verdict is not None, "a sample of the model fits into its context"
+
+        if solution.key not in verdicts:
+            verdicts.add(solution.key, logit=round(verdict.logit, 4), untrained=round(verdict.untrained, 4))
+        slot_file(solution).parent.mkdir(parents=True, exist_ok=True)
+        np.save(values_file(solution.key), verdict.values)
+        unfinished = slot_file(solution).with_suffix(".part")
+        shutil.move(reader.last_cache, unfinished)
+        unfinished.replace(slot_file(solution))
+
+
+def main() -> None:
+    server = LlamaServer(prepare(), context=CONTEXTS[-1], adapters=[ADAPTER])
+    server.start()
+    read(questions(), server, Records(VERDICTS))
+
+
+if __name__ == "__main__":
+    main()
