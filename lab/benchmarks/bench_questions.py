@@ -1,11 +1,15 @@
-"""Time twenty questions with plain llama.cpp, `make serve` and the cascade, which take turns.
+"""Time questions with plain llama.cpp and `make serve`, which take turns.
 
-make serve
-quorum serve --generator local --method cascade --port 8001
-python -m lab.benchmarks.bench_questions [--skip 12]
+    make serve
+    python -m lab.benchmarks.bench_questions
 
-The first ten are short and easy to write as programs. The others come from the cascade's everyday test set. To continue
-an interrupted run, skip the questions that it has printed.
+These are ten questions of the test sets. The cascade's study has twenty others: ten short ones that are easy to write
+as programs, and ten of its everyday test set.
+
+    quorum serve --generator local --method cascade --port 8001
+    python -m lab.benchmarks.bench_questions --cascade-url http://127.0.0.1:8001
+
+To continue an interrupted run, `--skip` the questions that it has printed.
 """
 
 import json
@@ -19,13 +23,15 @@ from urllib.request import Request, urlopen
 import quorum
 from lab.benchmarks.bench_decoding import started
 from lab.benchmarks.timing import options
-from lab.studies.cascade.problems import problems
+from lab.studies.cascade import problems as cascade
+from lab.studies.served.record import problems
 from quorum.loading.generation import generation
 from quorum.loading.local import LOCAL, LOCAL_SAMPLING
 from quorum.models.options import GeneratorOptions
 from quorum.reranking.display.tables import Table
 
 PLAIN, NUM_EVERYDAY = "llama.cpp", 10
+NUM_TEST_QUESTIONS = {"everyday": 5, "gsm8k": 3, "math": 2}  # in the proportions of the sets
 WARM_UP = "What is 12 * 12?"
 QUESTIONS = {
     "A warehouse has 347 pallets with 286 boxes each. 12,480 boxes are shipped. How many are left?": "86762",
@@ -91,15 +97,25 @@ def summary(outcomes: list[Outcome], plain: list[Outcome]) -> dict[str, str]:
     }
 
 
+def questions(*, has_cascade: bool) -> dict[str, str]:
+    """The questions, with their expected answers."""
+    if has_cascade:
+        short, rows = QUESTIONS, cascade.problems("everyday-test")[:NUM_EVERYDAY]
+    else:
+        short, rows = {}, [row for name, number in NUM_TEST_QUESTIONS.items() for row in problems(name)[:number]]
+    return short | {row.problem: row.expected_answer or "" for row in rows}
+
+
 def main() -> None:
-    args = options(__doc__, url="http://127.0.0.1:8000", cascade_url="http://127.0.0.1:8001", skip=0)
-    urls, plain = {"make serve": args.url, "cascade": args.cascade_url}, started(drafts=False)
-    plain_sample(plain, WARM_UP, max_tokens=1)  # all three then have their prompts in the cache
+    args = options(__doc__, url="http://127.0.0.1:8000", cascade_url=None, skip=0)
+    urls, plain = {"make serve": args.url}, started(drafts=False)
+    if args.cascade_url is not None:
+        urls["cascade"] = args.cascade_url
+    plain_sample(plain, WARM_UP, max_tokens=1)  # each then has its prompt in the cache
     for url in urls.values():
         solved(url, WARM_UP, n=2, max_tokens=1)
-    everyday = {row.problem: row.expected_answer or "" for row in problems("everyday-test")[:NUM_EVERYDAY]}
     outcomes: dict[str, list[Outcome]] = {name: [] for name in (PLAIN, *urls)}
-    for question, expected in islice((QUESTIONS | everyday).items(), args.skip, None):
+    for question, expected in islice(questions(has_cascade="cascade" in urls).items(), args.skip, None):
         outcomes[PLAIN].append(timed_plain(plain, question, expected))
         for name, url in urls.items():
             outcomes[name].append(timed_solve(url, question, expected))
