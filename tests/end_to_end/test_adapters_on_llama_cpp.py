@@ -117,7 +117,6 @@ def test_slot_files_train_the_same_adapter_as_reading_in_pytorch(unrounded_model
 
     monkeypatch.setattr(ActivatedTraining, "_read", lambda *_: pytest.fail("a solution was read again"))
     adapter = own_adapter.trained_adapter(mixed, Path("slots"), settings)
-    own_adapter.record(solutions, logits := Records(Path("logits.jsonl")), model=unrounded_model, adapter=adapter)
-    for solution in solutions:
-        assert logits[solution.key]["logit"] == pytest.approx(expected[solution.key]["logit"], abs=0.05)
+    logits = dict(own_adapter.logits(solutions, model=unrounded_model, adapter=adapter))
+    assert logits == pytest.approx({solution: expected[solution.key]["logit"] for solution in solutions}, abs=0.05)
     assert max(abs(one["logit"] - one["untrained"]) for one in expected.values()) > 0.5

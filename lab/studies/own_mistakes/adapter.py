@@ -2,13 +2,13 @@
 
     python -m lab.studies.own_mistakes.adapter -o runs/own-mistakes
 
-The run resumes. After more solutions have been read, delete the folder and the adapters' records.
+The run resumes. If more solutions have been read since, it starts again.
 """
 
 import argparse
 import json
 import multiprocessing
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
@@ -46,8 +46,8 @@ def trained_adapter(training: Sequence[Question], folder: Path, settings: Sequen
         return write_adapter(train(recipe, folder / "run"), folder / "adapter.gguf")
 
 
-def record(solutions: Sequence[Solution], records: Records, *, model: Path, adapter: Path) -> None:
-    """Record an adapter's verdicts. The model reads only the verdict prompt."""
+def logits(solutions: Sequence[Solution], *, model: Path, adapter: Path) -> Iterator[tuple[Solution, float]]:
+    """An adapter's verdicts. The model reads only the verdict prompt."""
     server = LlamaServer(model, context=CONTEXTS[-1], adapters=[adapter])
     server.start()
     client = LlamaClient(server, adapter=0)
@@ -56,14 +56,17 @@ def record(solutions: Sequence[Solution], records: Records, *, model: Path, adap
         run(restore(server, slot_file(solution), message, reply))
         ((logprobs, _),) = run(client.reply_logprobs(message, [reply], LABELS))
         assert logprobs is not None, "the model has read this solution before"
-        records.add(solution.key, logit=round(logprobs[0] - logprobs[1], 4))
+        yield solution, logprobs[0] - logprobs[1]
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("-o", "--output", type=Path, required=True, help="the folder of the training runs")
     output, mixed = parser.parse_args().output, cached_questions()
-    for point in ADAPTERS:
+    num_solutions = len(solutions_of(mixed))
+    for point in reversed(ADAPTERS):  # the largest tells most
+        if any(one["num_solutions"] != num_solutions for one in Records(point.path).values()):
+            point.path.unlink()
         records = Records(point.path)
         for fold, (training, held_out) in enumerate(point.splits(mixed)):
             missing = [solution for solution in solutions_of(held_out) if solution.key not in records]
@@ -71,8 +74,10 @@ def main() -> None:
                 continue
             # The trainer takes over half of the memory, which only the end of its process frees.
             with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as trainer:
-                adapter = trainer.submit(trained_adapter, training, output / point.name / str(fold)).result()
-            record(missing, records, model=prepare(), adapter=adapter)
+                folder = output / f"{num_solutions}-solutions" / point.name / str(fold)
+                adapter = trainer.submit(trained_adapter, training, folder).result()
+            for solution, logit in logits(missing, model=prepare(), adapter=adapter):
+                records.add(solution.key, logit=round(logit, 4), num_solutions=num_solutions)
 
 
 if __name__ == "__main__":
