@@ -58,9 +58,9 @@ def with_checks(mixed: Sequence[Question], *logits: Feature) -> Feature:
 
     The weights are a logistic regression on the differences between a right and a wrong solution.
     """
-    features = (*logits, _has_false_calculation, _shows_work)
+    features: list[Feature] = [*logits, _has_false_calculation, _shows_work]
     features_F = {one: np.array([feature(one) for feature in features]) for q in mixed for one in q.solutions}
-    scores = {}
+    scores: dict[Solution, float] = {}
     for training, held_out in WEIGHING.splits(mixed):
         pairs = [(pair, question) for question in training for pair in product(question.right, question.wrong)]
         differences = np.array([features_F[right] - features_F[wrong] for (right, wrong), _ in pairs])

@@ -21,8 +21,9 @@ from quorum.models.pytorch.token_trees import Tree
 def states_in(path: Path, num_heads: int) -> Tensor:
     """The states of a slot file as transformers caches them, [L, 2, H, T, W]; see `with_paired_rows`."""
     cache = read_cache(path)
-    keys_LTHW = torch.from_numpy(cache.keys_LTF).unflatten(-1, (num_heads, -1, 2)).transpose(-1, -2).flatten(-2)
-    values_LTHW = torch.from_numpy(cache.values_LTF).unflatten(-1, (num_heads, -1))
+    by_head = (*cache.keys_LTF.shape[:2], num_heads, -1)
+    keys_LTHW = torch.from_numpy(cache.keys_LTF).reshape(*by_head, 2).transpose(-1, -2).flatten(-2)
+    values_LTHW = torch.from_numpy(cache.values_LTF).reshape(by_head)
     return torch.stack([keys_LTHW, values_LTHW], dim=1).transpose(2, 3)
 
 

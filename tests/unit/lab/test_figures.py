@@ -12,6 +12,7 @@ import quorum
 from lab.studies import rerankers, verifiers
 from lab.studies.local_verifier import shipped
 from lab.studies.local_verifier.record import recorded_sets
+from lab.studies.own_mistakes import curve
 from lab.studies.public_data.verified import PRM_FILE, VERDICTS_FILE
 from lab.studies.recalculation import __main__ as recalculation
 from lab.studies.recalculation import applied
@@ -96,6 +97,11 @@ def test_the_local_verifier():
     data_file(VERDICTS_FILE)
     gains = [[shipped.shipped_gain(recorded_sets()[name])] for name in ("own-test", "gemini-test")]
     assert shown(RESULTS, "The verifier of `make serve`") == gains
+
+
+def test_the_learning_curve():
+    rows = [row[1:] for row in rows_of(curve.table())]
+    assert shown("lab/studies/own_mistakes/README.md", "The learning curve") == rows
 
 
 def test_other_verifiers():
