@@ -111,6 +111,7 @@ def test_slot_files_train_the_same_adapter_as_reading_in_pytorch(unrounded_model
 
     server = LlamaServer(unrounded_model, context=2048, adapters=[in_pytorch])
     server.start()
+    read.read(mixed[1:], server, Records(Path("elsewhere.jsonl")))  # another checkout shares the cache
     read.read(mixed[:1], server, Records(Path("verdicts.jsonl")))  # an interrupted run
     read.read(mixed, server, expected := Records(Path("verdicts.jsonl")))
     assert len(Path("verdicts.jsonl").read_bytes().splitlines()) == len(solutions)

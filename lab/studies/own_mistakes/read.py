@@ -46,9 +46,9 @@ def _pairs_first(mixed: Sequence[Question]) -> Iterator[tuple[Question, Solution
 def read(mixed: Sequence[Question], server: LlamaServer, verdicts: Records) -> None:
     reader = Reader(server)
     for question, solution in _pairs_first(mixed):
-        if slot_file(solution).exists():
+        if slot_file(solution).exists() and solution.key in verdicts:
             continue
-        known = [other for other in question.solutions if slot_file(other).exists()]
+        known = [other for other in question.solutions if other != solution and slot_file(other).exists()]
         if known:
             run(restore(server, slot_file(known[0]), *solution.chat))
         verdict = reader.verdict(*solution.chat, LABELS)
