@@ -81,7 +81,8 @@ def verdict_logits(engine: ReplyScorer, problem: str, solutions: Sequence[str]) 
 
     Source: arXiv:2310.10047, Eq. 7.
     """
-    message, replies = verdict_message(problem), list(map(verdict_reply, solutions))
+    message = verdict_message(problem)
+    replies = [verdict_reply(solution) for solution in solutions]
     return [
         (None if logprobs is None else logprobs[0] - logprobs[1], num_tokens)
         for logprobs, num_tokens in engine.reply_logprobs(message, replies, LABELS)

@@ -17,7 +17,7 @@ from lab.studies.served.model import started_reader
 from lab.studies.served.records import Records
 from quorum.cli import main
 from quorum.evaluator.activated.training import ActivatedTraining
-from quorum.evaluator.local import VERDICT, verdict_logits
+from quorum.evaluator.local import VERDICT, verdict_logits, verdict_message
 from quorum.evaluator.probe.model import ValueReader
 from quorum.loading.by_name import load_evaluator
 from quorum.models.llama_cpp import convert
@@ -25,7 +25,6 @@ from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.loading import load_model
 from quorum.models.prompts import LABELS
 from quorum.problems import ProblemRow
-from quorum.problems.templates import PLACEHOLDER, PROMPTS
 from quorum.samples import Row
 from tests.graded_samples import write_samples
 
@@ -85,7 +84,7 @@ def check_reader(model, adapter, expected):
     """The recorder's verdicts are those of PyTorch, and so are the values that it takes from llama.cpp's slot files."""
     reader = started_reader(model, adapters.write_adapter(adapter, Path("adapter.gguf")))
     values = ValueReader(load_model(str(MODEL), device="cpu", dtype="fp32")).values(PROBLEM, SOLUTIONS)
-    message = PROMPTS["boxed"].replace(PLACEHOLDER, PROBLEM)
+    message = verdict_message(PROBLEM)
     for solution, logit, in_pytorch in zip(SOLUTIONS, expected, values, strict=True):
         verdict = reader.verdict(message, solution + VERDICT, LABELS)
         assert verdict.logit == pytest.approx(logit, abs=0.02)

@@ -3,7 +3,7 @@
 Shapes: Q questions, M solutions of one question, F features.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import product
 from statistics import fmean
@@ -12,7 +12,7 @@ import numpy as np
 from sklearn.linear_model import LogisticRegression
 
 from lab.studies.own_mistakes.folds import ADAPTERS, PROBES, Point
-from lab.studies.own_mistakes.questions import Question, Solution, questions_with
+from lab.studies.own_mistakes.questions import Question, Solution, questions_with, solutions_of
 from lab.studies.own_mistakes.read import VERDICTS
 from lab.studies.served.records import Records
 from quorum.arithmetic.consequences import harmful_calculations
@@ -53,22 +53,29 @@ def aurocs(mixed: Sequence[Question], score: Feature) -> FloatArray:
     return np.array([_auroc(question, score) for question in mixed])
 
 
-def with_checks(mixed: Sequence[Question], *logits: Feature) -> Feature:
-    """Weigh logits against the checks of arithmetic and of shown work, with weights from other questions.
+def _weights(training: Sequence[Question], features_F: Mapping[Solution, FloatArray]) -> FloatArray:
+    """A logistic regression on the differences between a right and a wrong solution. All questions count equally."""
+    differences, labels, shares = [], [], []
+    for question in training:
+        pairs = list(product(question.right, question.wrong))
+        for right, wrong in pairs:
+            difference_F = features_F[right] - features_F[wrong]
+            differences += [difference_F, -difference_F]
+            labels += [True, False]
+            shares += [1 / len(pairs)] * 2
+    regression = LogisticRegression(fit_intercept=False, max_iter=1000).fit(differences, labels, sample_weight=shares)
+    return np.asarray(regression.coef_[0])
 
-    The weights are a logistic regression on the differences between a right and a wrong solution.
-    """
+
+def with_checks(mixed: Sequence[Question], *logits: Feature) -> Feature:
+    """Combine logits with the checks of arithmetic and of shown work. The weights are cross-validated."""
     features: list[Feature] = [*logits, _has_false_calculation, _shows_work]
-    features_F = {one: np.array([feature(one) for feature in features]) for q in mixed for one in q.solutions}
+    features_F = {one: np.array([feature(one) for feature in features]) for one in solutions_of(mixed)}
     scores: dict[Solution, float] = {}
     for training, held_out in WEIGHING.splits(mixed):
-        pairs = [(pair, question) for question in training for pair in product(question.right, question.wrong)]
-        differences = np.array([features_F[right] - features_F[wrong] for (right, wrong), _ in pairs])
-        shares = [1 / (len(question.right) * len(question.wrong)) for _, question in pairs]
-        regression = LogisticRegression(fit_intercept=False, max_iter=1000)
-        regression.fit([*differences, *-differences], [True] * len(pairs) + [False] * len(pairs), 2 * shares)
-        for question in held_out:
-            scores |= {one: float(features_F[one] @ regression.coef_[0]) for one in question.solutions}
+        weights_F = _weights(training, features_F)
+        for solution in solutions_of(held_out):
+            scores[solution] = float(features_F[solution] @ weights_F)
     return scores.__getitem__
 
 
@@ -76,7 +83,7 @@ def _verifiers(mixed: Sequence[Question], verdicts: Records) -> Iterator[tuple[s
     """Each verifier's name, the number of questions that it learned from, and its score."""
     shipped = _recorded(verdicts)
     yield "shipped", "", lambda one: local_score(one.problem, one.text, shipped(one), DEFAULT_WEIGHTS)
-    yield "shipped, weighed anew", "", with_checks(mixed, shipped)
+    yield "shipped, reweighted", "", with_checks(mixed, shipped)
     yield "length", "", with_checks(mixed, lambda one: float(np.log(len(one.text))))
     yield "untrained", "0", with_checks(mixed, _recorded(verdicts, "untrained"))
     for point in (*ADAPTERS, *PROBES):

@@ -1,4 +1,4 @@
-"""Let llama.cpp read each solution once, for today's verdict, the untrained one, the probe and new adapters.
+"""Let llama.cpp read each solution once, for the shipped verdict, the untrained one, the probe and new adapters.
 
     python -m lab.studies.own_mistakes.read
 
