@@ -14,7 +14,7 @@ from sklearn.linear_model import LogisticRegression
 from lab.studies.own_mistakes.folds import ADAPTERS, PROBES, Point
 from lab.studies.own_mistakes.questions import Question, Solution, questions_with, solutions_of
 from lab.studies.own_mistakes.read import VERDICTS
-from lab.studies.served.records import Records
+from lab.studies.served.records import Record, Records
 from quorum.arithmetic.consequences import harmful_calculations
 from quorum.evaluator.local import DEFAULT_WEIGHTS, local_score
 from quorum.evaluator.shown_work import effort
@@ -37,8 +37,13 @@ def _shows_work(solution: Solution) -> float:
     return float(effort(solution.text, solution.problem) == "worked")
 
 
-def _recorded(records: Records, field: str = "logit") -> Feature:
+def recorded(records: Mapping[str, Record], field: str = "logit") -> Feature:
     return lambda solution: float(records[solution.key][field])
+
+
+def shipped_score(verdicts: Mapping[str, Record]) -> Feature:
+    """The score that `make serve` gives."""
+    return lambda one: local_score(one.problem, one.text, verdicts[one.key]["logit"], DEFAULT_WEIGHTS)
 
 
 def _auroc(question: Question, score: Feature) -> float:
@@ -81,21 +86,21 @@ def with_checks(mixed: Sequence[Question], *logits: Feature) -> Feature:
 
 def _verifiers(mixed: Sequence[Question], verdicts: Records) -> Iterator[tuple[str, str, Feature]]:
     """Each verifier's name, the number of questions that it learned from, and its score."""
-    shipped = _recorded(verdicts)
-    yield "shipped", "", lambda one: local_score(one.problem, one.text, shipped(one), DEFAULT_WEIGHTS)
+    shipped = recorded(verdicts)
+    yield "shipped", "", shipped_score(verdicts)
     yield "shipped, reweighted", "", with_checks(mixed, shipped)
     yield "length", "", with_checks(mixed, lambda one: float(np.log(len(one.text))))
-    yield "untrained", "0", with_checks(mixed, _recorded(verdicts, "untrained"))
+    yield "untrained", "0", with_checks(mixed, recorded(verdicts, "untrained"))
     for point in (*ADAPTERS, *PROBES):
         records = Records(point.path)
         if any(solution.key not in records for question in mixed for solution in question.solutions):
             continue
         size = f"{fmean(len(training) for training, _ in point.splits(mixed)):.0f}"
-        yield point.method, size, with_checks(mixed, _recorded(records))
-        yield f"{point.method} and shipped", size, with_checks(mixed, _recorded(records), shipped)
+        yield point.method, size, with_checks(mixed, recorded(records))
+        yield f"{point.method} and shipped", size, with_checks(mixed, recorded(records), shipped)
 
 
-def _gain(differences_Q: FloatArray) -> str:
+def auroc_gain(differences_Q: FloatArray) -> str:
     low, high = bootstrap_interval(differences_Q)
     return f"{differences_Q.mean():+.3f} ({low:+.3f} to {high:+.3f})"
 
@@ -112,7 +117,7 @@ def table() -> Table:
             "verifier": name,
             "training questions": size,
             "AUROC": f"{aurocs_Q.mean():.3f}",
-            "gain over shipped": "" if aurocs_Q is shipped_Q else _gain(aurocs_Q - shipped_Q),
+            "gain over shipped": "" if aurocs_Q is shipped_Q else auroc_gain(aurocs_Q - shipped_Q),
             "long": f"{aurocs_Q[~is_short_Q].mean():.3f}",
             "short": f"{aurocs_Q[is_short_Q].mean():.3f}",
         }

@@ -3,8 +3,8 @@
 import json
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from random import Random
@@ -93,6 +93,13 @@ def graded_solutions(row: ProblemRow, records: list[Record]) -> list[Solution]:
     return Random(row.problem).sample(list(solutions.values()), len(solutions))
 
 
+def mixed_question(row: ProblemRow, solutions: Sequence[Solution], *, is_short: bool = False) -> Question | None:
+    """None unless there is a right and a wrong solution to compare."""
+    right = tuple(solution for solution in solutions if solution.is_right)
+    wrong = tuple(solution for solution in solutions if not solution.is_right)
+    return Question(row, is_short, right, wrong) if right and wrong else None
+
+
 @cache
 def questions() -> tuple[Question, ...]:
     rows, records = {}, defaultdict(list)
@@ -100,25 +107,20 @@ def questions() -> tuple[Question, ...]:
         rows[row.problem] = row
         records[row.problem, is_short].append(record)
 
-    mixed = []
-    for (problem, is_short), own in records.items():
-        solutions = graded_solutions(rows[problem], own)
-        right = tuple(solution for solution in solutions if solution.is_right)
-        wrong = tuple(solution for solution in solutions if not solution.is_right)
-        if right and wrong:
-            mixed.append(Question(rows[problem], is_short, right, wrong))
-    return tuple(mixed)
+    mixed = (
+        mixed_question(rows[problem], graded_solutions(rows[problem], own), is_short=is_short)
+        for (problem, is_short), own in records.items()
+    )
+    return tuple(filter(None, mixed))
 
 
 def questions_with(is_wanted: Callable[[Solution], bool]) -> list[Question]:
     """The questions with only the wanted solutions, if those still include a right and a wrong one."""
     parts = (
-        replace(
-            question, right=tuple(filter(is_wanted, question.right)), wrong=tuple(filter(is_wanted, question.wrong))
-        )
+        mixed_question(question.row, list(filter(is_wanted, question.solutions)), is_short=question.is_short)
         for question in questions()
     )
-    return [part for part in parts if part.right and part.wrong]
+    return list(filter(None, parts))
 
 
 def solutions_of(mixed: Iterable[Question]) -> list[Solution]:

@@ -56,10 +56,11 @@ class RecordedVerdicts:
         self._records = Records(path)
 
     def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
-        logits = [self._record(message, reply, labels)["logit"] for reply in replies]
+        logits = [self.record(message, reply, labels)["logit"] for reply in replies]
         return [(None if logit is None else (logit, 0.0), 0) for logit in logits]
 
-    def _record(self, message: str, reply: str, labels: Sequence[str]) -> Record:
+    def record(self, message: str, reply: str, labels: Sequence[str]) -> Record:
+        """The `logit` of the shipped verifier and the `untrained` one. Both are None if the reply is too long."""
         key = key_of(message, reply)
         if key in self._records:
             return self._records[key]
