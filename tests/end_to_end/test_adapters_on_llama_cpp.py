@@ -7,23 +7,28 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 from lab.studies.local_verifier import adapters, record
 from lab.studies.own_mistakes import adapter as own_adapter
 from lab.studies.own_mistakes import read
+from lab.studies.own_mistakes.prefill import Prefill
 from lab.studies.own_mistakes.questions import Question, Solution, solutions_of
-from lab.studies.served.model import started_reader
+from lab.studies.served.model import restore, started_reader
 from lab.studies.served.records import Records
+from lab.studies.served.slot_files import read_cache
 from quorum.cli import main
 from quorum.evaluator.activated.training import ActivatedTraining
 from quorum.evaluator.local import VERDICT, verdict_logits, verdict_message
 from quorum.evaluator.probe.model import ValueReader
 from quorum.loading.by_name import load_evaluator
 from quorum.models.llama_cpp import convert
+from quorum.models.llama_cpp.client import LlamaClient
 from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.loading import load_model
 from quorum.models.prompts import LABELS
+from quorum.models.remote.event_loop import run
 from quorum.problems import ProblemRow
 from quorum.samples import Row
 from tests.graded_samples import write_samples
@@ -35,15 +40,19 @@ PROBLEM, SOLUTIONS = "What is 2 + 3?", ["2 + 3 = 5, so the answer is 5.", "Two a
 pytestmark = pytest.mark.skipif(not MODEL.is_dir(), reason="QUORUM_TEST_MODELS names no folder with smollm2-135m")
 
 
-@pytest.fixture
-def unrounded_model(tmp_path, monkeypatch):
+def converted(tmp_path):
     folder = shutil.copytree(MODEL, tmp_path / "model", copy_function=os.symlink)
     template = json.loads((MODEL / "tokenizer_config.json").read_bytes())["chat_template"]
     (folder / "chat_template.jinja").unlink(missing_ok=True)
     (folder / "chat_template.jinja").write_text(template)
-    monkeypatch.setattr(convert.StoredTensor, "quantization", convert.Quantization.F32)
     convert.write_gguf(folder, path := tmp_path / "model.gguf")
-    yield path
+    return path
+
+
+@pytest.fixture
+def unrounded_model(tmp_path, monkeypatch):
+    monkeypatch.setattr(convert.StoredTensor, "quantization", convert.Quantization.F32)
+    yield (path := converted(tmp_path))
     path.unlink()
 
 
@@ -102,7 +111,8 @@ def sums(number):
 def test_slot_files_train_the_same_adapter_as_reading_in_pytorch(unrounded_model, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
-    mixed, settings = [sums(2), sums(7)], [f"model.from={MODEL}", "optimizer={lr: 0.001, warmup_steps: 0}"]
+    mixed = [sums(2), sums(7)]
+    settings = [f"model.from={MODEL}", "optimizer={lr: 0.001, warmup_steps: 0}", "run.precision=fp32"]
     solutions = solutions_of(mixed)
     with monkeypatch.context() as unpatched:
         unpatched.setattr(own_adapter, "states_from", nullcontext)
@@ -110,9 +120,10 @@ def test_slot_files_train_the_same_adapter_as_reading_in_pytorch(unrounded_model
 
     server = LlamaServer(unrounded_model, context=2048, adapters=[in_pytorch])
     server.start()
-    read.read(mixed[1:], server, Records(Path("elsewhere.jsonl")))  # another checkout shares the cache
-    read.read(mixed[:1], server, Records(Path("verdicts.jsonl")))  # an interrupted run
-    read.read(mixed, server, expected := Records(Path("verdicts.jsonl")))
+    prefill = Prefill(str(MODEL), unrounded_model, precision="fp32")
+    read.read(solutions[3:], prefill, server, Records(Path("elsewhere.jsonl")))  # another checkout shares the cache
+    read.read(solutions[:2], prefill, server, Records(Path("verdicts.jsonl")))  # an interrupted run
+    read.read(solutions, prefill, server, expected := Records(Path("verdicts.jsonl")))
     assert len(Path("verdicts.jsonl").read_bytes().splitlines()) == len(solutions)
 
     monkeypatch.setattr(ActivatedTraining, "_read", lambda *_: pytest.fail("a solution was read again"))
@@ -120,3 +131,23 @@ def test_slot_files_train_the_same_adapter_as_reading_in_pytorch(unrounded_model
     logits = dict(own_adapter.logits(solutions, model=unrounded_model, adapter=adapter))
     assert logits == pytest.approx({solution: expected[solution.key]["logit"] for solution in solutions}, abs=0.05)
     assert max(abs(one["logit"] - one["untrained"]) for one in expected.values()) > 0.5
+
+
+def test_pytorch_fills_a_slot_as_llama_cpp_does_at_4_bits(tmp_path):
+    model, solutions = converted(tmp_path), sums(2).solutions
+    server = LlamaServer(model, context=2048)
+    server.start()
+    client, prefill = LlamaClient(server), Prefill(str(MODEL), model, precision="fp32")
+    for solution in solutions:  # the later ones continue the first
+        message, reply = solution.chat
+        run(client.reply_logprobs(message, [reply], LABELS))
+        run(client.save(0, "own"))
+        prefill.write(solution, tmp_path / "prefilled")
+        own, prefilled = read_cache(server.folder / "own"), read_cache(tmp_path / "prefilled")
+        for whole, start in ((own.keys_LTF, prefilled.keys_LTF), (own.values_LTF, prefilled.values_LTF)):
+            expected = whole[:, : start.shape[1]].astype(np.float32)
+            assert np.linalg.norm(start - expected) < 0.06 * np.linalg.norm(expected)
+
+        run(restore(server, tmp_path / "prefilled", message, reply))
+        ((_, num_read),) = run(client.reply_logprobs(message, [reply], LABELS))
+        assert num_read == 5

@@ -1,4 +1,4 @@
-"""Let llama.cpp read each solution once, for the shipped verdict, the untrained one, the probe and new adapters.
+"""Read each solution once, for the shipped verdict, the untrained one, the probe and new adapters.
 
     python -m lab.studies.own_mistakes.read
 
@@ -6,15 +6,16 @@ The run resumes. Its slot files take about 40 GB in Quorum's cache.
 """
 
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 import numpy as np
 
-from lab.studies.own_mistakes.questions import DATA, Question, Solution, questions, questions_with
+from lab.studies.own_mistakes.prefill import Prefill
+from lab.studies.own_mistakes.questions import DATA, Question, Solution, questions, questions_with, solutions_of
 from lab.studies.served.model import Reader, restore
 from lab.studies.served.records import Records, values_file
-from quorum.models.llama_cpp.model_file import ADAPTER
+from quorum.models.llama_cpp.model_file import ADAPTER, REPOSITORY
 from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.llama_engine import CONTEXTS, prepare
 from quorum.models.prompts import LABELS
@@ -35,22 +36,13 @@ def cached_questions() -> list[Question]:
     return mixed
 
 
-def _pairs_first(mixed: Sequence[Question]) -> Iterator[tuple[Question, Solution]]:
-    """Each round takes another right and wrong solution of every question, so a part of the run is usable too."""
-    for number in range(max(len(question.solutions) for question in mixed)):
-        for question in mixed:
-            for solution in question.right[number : number + 1] + question.wrong[number : number + 1]:
-                yield question, solution
-
-
-def read(mixed: Sequence[Question], server: LlamaServer, verdicts: Records) -> None:
-    reader = Reader(server)
-    for question, solution in _pairs_first(mixed):
+def read(solutions: Sequence[Solution], prefill: Prefill, server: LlamaServer, verdicts: Records) -> None:
+    reader, prefilled = Reader(server), server.folder / "prefilled"
+    for solution in solutions:
         if slot_file(solution).exists() and solution.key in verdicts:
             continue
-        known = [other for other in question.solutions if other != solution and slot_file(other).exists()]
-        if known:
-            run(restore(server, slot_file(known[0]), *solution.chat))
+        prefill.write(solution, prefilled)
+        run(restore(server, prefilled, *solution.chat))
         verdict = reader.verdict(*solution.chat, LABELS)
         assert verdict is not None, "a sample of the model fits into its context"
 
@@ -66,7 +58,7 @@ def read(mixed: Sequence[Question], server: LlamaServer, verdicts: Records) -> N
 def main() -> None:
     server = LlamaServer(prepare(), context=CONTEXTS[-1], adapters=[ADAPTER])
     server.start()
-    read(questions(), server, Records(VERDICTS))
+    read(solutions_of(questions()), Prefill(REPOSITORY, prepare()), server, Records(VERDICTS))
 
 
 if __name__ == "__main__":

@@ -6,4 +6,4 @@ data: {paths: [samples.jsonl]}
 loss: {listwise: 1.0}
 batch: {tokens: 4096, micro_tokens: 4096}
 optimizer: {lr: 0.0002, schedule: linear, warmup_steps: 5}
-run: {epochs: 2, precision: fp32, checkpoint_every: 10}
+run: {epochs: 2, precision: bf16, checkpoint_every: 10}

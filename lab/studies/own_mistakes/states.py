@@ -13,7 +13,7 @@ from unittest.mock import patch
 import torch
 from torch import Tensor
 
-from lab.studies.served.slot_files import read_cache, read_tokens
+from lab.studies.served.slot_files import SlotCache, read_cache, read_tokens
 from quorum.evaluator.activated.training import ActivatedTraining
 from quorum.models.pytorch.token_trees import Tree
 
@@ -25,6 +25,13 @@ def states_in(path: Path, num_heads: int) -> Tensor:
     keys_LTHW = torch.from_numpy(cache.keys_LTF).reshape(*by_head, 2).transpose(-1, -2).flatten(-2)
     values_LTHW = torch.from_numpy(cache.values_LTF).reshape(by_head)
     return torch.stack([keys_LTHW, values_LTHW], dim=1).transpose(2, 3)
+
+
+def as_slot_cache(states_L2HTW: Tensor) -> SlotCache:
+    """The inverse of `states_in`."""
+    keys_LTHW, values_LTHW = states_L2HTW.to("cpu", torch.float16).transpose(2, 3).unbind(1)
+    keys_LTF = keys_LTHW.unflatten(-1, (2, -1)).transpose(-1, -2).flatten(2)
+    return SlotCache(keys_LTF.numpy(), values_LTHW.flatten(2).numpy())
 
 
 @contextmanager

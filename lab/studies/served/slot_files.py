@@ -1,10 +1,11 @@
-"""Read the file in which llama.cpp saves a slot's cache. The format is internal, so only a known version is read.
+"""The file in which llama.cpp saves a slot's cache. The format is internal, so only a known version is read.
 
 Shapes: L layers, T tokens, F keys or values of a layer.
 
 Source: `llama_kv_cache::state_write` in llama.cpp.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO
@@ -56,6 +57,19 @@ def read_cache(path: Path) -> SlotCache:
             layers.append(np.fromfile(file, "<f2", num_tokens * row_bytes // 2).reshape(num_tokens, -1))
     in_order = np.stack(layers)[:, np.argsort(positions_T)]
     return SlotCache(in_order[:num_layers], in_order[num_layers:])
+
+
+def write_cache(path: Path, tokens: Sequence[int], cache: SlotCache) -> None:
+    """Write a file that llama.cpp can restore into any slot."""
+    num_layers, num_tokens, width = cache.keys_LTF.shape
+    prompt = [-1, 1, num_tokens, *tokens, 0]  # a marker and its version; no images follow the tokens
+    cells = [number for position in range(num_tokens) for number in (position, 1, 0)]
+    with path.open("wb") as file:
+        header = [MAGIC, VERSION, len(prompt), *prompt, 1, num_tokens, *cells, 0, num_layers, 0, 0]
+        np.array(header, "<i4").tofile(file)
+        for layer_TF in (*cache.keys_LTF, *cache.values_LTF):
+            np.array([F16, 2 * width, 0], "<i4").tofile(file)
+            layer_TF.astype("<f2").tofile(file)
 
 
 def _tokens(file: BinaryIO) -> tuple[int, ...]:
