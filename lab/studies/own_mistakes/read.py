@@ -2,7 +2,7 @@
 
     python -m lab.studies.own_mistakes.read
 
-The run resumes. Its slot files take about 40 GB in Quorum's cache.
+The run resumes. Its slot files take about 35 GB in Quorum's cache.
 """
 
 import shutil

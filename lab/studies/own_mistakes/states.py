@@ -14,7 +14,7 @@ import torch
 from torch import Tensor
 
 from lab.studies.served.slot_files import SlotCache, read_cache, read_tokens
-from quorum.evaluator.activated.training import ActivatedTraining
+from quorum.evaluator.activated.training import STORED, ActivatedTraining
 from quorum.models.pytorch.token_trees import Tree
 
 
@@ -24,7 +24,7 @@ def states_in(path: Path, num_heads: int) -> Tensor:
     by_head = (*cache.keys_LTF.shape[:2], num_heads, -1)
     keys_LTHW = torch.from_numpy(cache.keys_LTF).reshape(*by_head, 2).transpose(-1, -2).flatten(-2)
     values_LTHW = torch.from_numpy(cache.values_LTF).reshape(by_head)
-    return torch.stack([keys_LTHW, values_LTHW], dim=1).transpose(2, 3)
+    return torch.stack([keys_LTHW.to(STORED), values_LTHW.to(STORED)], dim=1).transpose(2, 3)
 
 
 def as_slot_cache(states_L2HTW: Tensor) -> SlotCache:
