@@ -64,7 +64,7 @@ def main() -> None:
     parser.add_argument("-o", "--output", type=Path, required=True, help="the folder of the training runs")
     output, mixed = parser.parse_args().output, cached_questions()
     num_solutions = len(solutions_of(mixed))
-    for point in reversed(ADAPTERS):  # the largest training set first, since it decides whether to go on
+    for point in ADAPTERS:
         if any(one["num_solutions"] != num_solutions for one in Records(point.path).values()):
             point.path.unlink()
         records = Records(point.path)

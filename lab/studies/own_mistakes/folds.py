@@ -37,4 +37,4 @@ class Point:
 
 
 PROBES = (Point("probe", 1, 3), Point("probe", 2, 3), Point("probe", 9, 10))
-ADAPTERS = (Point("adapter", 1, 3), Point("adapter", 2, 3))
+ADAPTERS = (Point("adapter", 2, 3),)
