@@ -30,7 +30,7 @@ def states_in(path: Path, num_heads: int) -> Tensor:
 def as_slot_cache(states_L2HTW: Tensor) -> SlotCache:
     """The inverse of `states_in`."""
     keys_LTHW, values_LTHW = states_L2HTW.to("cpu", torch.float16).transpose(2, 3).unbind(1)
-    keys_LTF = keys_LTHW.unflatten(-1, (2, -1)).transpose(-1, -2).flatten(2)
+    keys_LTF = torch.unflatten(keys_LTHW, -1, (2, -1)).transpose(-1, -2).flatten(2)
     return SlotCache(keys_LTF.numpy(), values_LTHW.flatten(2).numpy())
 
 
