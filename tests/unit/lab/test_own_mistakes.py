@@ -79,3 +79,17 @@ def test_the_test_sets_compare_both_verdicts_on_the_corrected_solutions(tmp_path
 def test_no_training_question_is_in_a_test_set():
     tested = {problem_hash(row.problem) for name in SETS for row in problems(name)}
     assert not tested & {problem_hash(one.row.problem) for one in questions()}
+
+
+@pytest.mark.slow
+def test_a_training_in_bf16_gets_back_the_states_of_a_slot_file(tmp_path):
+    import torch
+
+    from lab.studies.own_mistakes.states import as_slot_cache, states_in
+    from lab.studies.served.slot_files import read_tokens, write_cache
+
+    states = (torch.arange(240) - 100).reshape(3, 2, 2, 5, 4).bfloat16()
+    write_cache(path := tmp_path / "slot", (7, 8, 9, 8, 7), as_slot_cache(states))
+    with torch.autocast("cpu", torch.bfloat16):
+        assert states_in(path, num_heads=2).equal(states)
+    assert read_tokens(path) == (7, 8, 9, 8, 7)
