@@ -13,12 +13,13 @@ from lab.studies import rerankers, verifiers
 from lab.studies.local_verifier import shipped
 from lab.studies.local_verifier.record import recorded_sets
 from lab.studies.own_mistakes import curve
+from lab.studies.own_mistakes import held_out as verifier_tests
 from lab.studies.public_data.verified import PRM_FILE, VERDICTS_FILE
 from lab.studies.recalculation import __main__ as recalculation
 from lab.studies.recalculation import applied
 from lab.studies.recalculation.problems import TEST_SETS
 from lab.studies.results import PROBE, graded
-from lab.studies.served import development, model
+from lab.studies.served import breakdown, development, held_out, model
 from lab.studies.words.full import stages
 from quorum.reranking.display.numbers import percent
 from tests.conditions import data_file, unpublished_file
@@ -26,6 +27,7 @@ from tests.conditions import data_file, unpublished_file
 pytestmark = pytest.mark.slow
 ROOT = Path(__file__).parents[3]
 README, RESULTS, RECALCULATION = "README.md", "docs/results.md", "lab/studies/recalculation/README.md"
+SERVED, OWN_MISTAKES = "lab/studies/served/README.md", "lab/studies/own_mistakes/README.md"
 
 
 @pytest.fixture(autouse=True)
@@ -39,10 +41,15 @@ def rows_of(markdown):
     return [[cell.strip() for cell in line.strip("|").split("|")] for line in str(markdown).splitlines()[2:] if line]
 
 
+def figures(table):
+    """Each row without its first cell."""
+    return [row[1:] for row in rows_of(table)]
+
+
 def shown(page, heading, number=0):
-    """The figures of a table under a heading: each row without its first cell."""
+    """The figures of a table under a heading."""
     text = (ROOT / page).read_text(encoding="utf-8").partition(f"# {heading}\n")[2]
-    return [row[1:] for row in rows_of(re.findall(r"(?:^\|.*\n)+", text, flags=re.MULTILINE)[number])]
+    return figures(re.findall(r"(?:^\|.*\n)+", text, flags=re.MULTILINE)[number])
 
 
 def cells(records, *columns):
@@ -51,7 +58,7 @@ def cells(records, *columns):
 
 @cache
 def served_rows():
-    return rows_of(development.table())
+    return rows_of(held_out.table())
 
 
 @cache
@@ -81,7 +88,8 @@ def test_the_readme():
         *scored,
     ]
     assert shown(README, "What it gains") == [[f"{figure}%" for figure in row] for row in expected]
-    assert f"Untrained, it gets {by_stage['base model, greedy'][1]}%" in (ROOT / README).read_text(encoding="utf-8")
+    untrained = by_stage["base model, greedy"][1]
+    assert f"Untrained, its greedy answer gets {untrained}%" in (ROOT / README).read_text(encoding="utf-8")
 
 
 def test_the_readmes_row_is_read_with_its_score():
@@ -100,8 +108,14 @@ def test_the_local_verifier():
 
 
 def test_the_learning_curve():
-    rows = [row[1:] for row in rows_of(curve.table())]
-    assert shown("lab/studies/own_mistakes/README.md", "The learning curve") == rows
+    assert shown(OWN_MISTAKES, "The learning curve") == figures(curve.table())
+
+
+def test_the_verifier_on_the_test_sets():
+    rows = figures(verifier_tests.table())
+    assert shown(OWN_MISTAKES, "The test sets") == rows
+    untrained, trained = map(float, rows[-1][:2])
+    assert f"only {trained:.0%} of the time**, against {untrained:.0%}" in (ROOT / RESULTS).read_text(encoding="utf-8")
 
 
 def test_other_verifiers():
@@ -121,6 +135,8 @@ def test_rerankers_of_weak_models():
 
 def test_make_serve():
     assert shown(RESULTS, "What does `make serve` gain?") == [row[1:] for row in served_rows()]
+    assert shown(SERVED, "Where the time and the mistakes are") == figures(breakdown.table())
+    assert shown(SERVED, "The development sets") == figures(development.table())
 
 
 def test_recalculation():
