@@ -1,43 +1,35 @@
 """Where `make serve` spends its time on the test sets, and what a better verifier could still gain."""
 
+from collections.abc import Sequence
 from statistics import fmean
 
-from lab.studies.served.comparison import answering_time, is_right, writing_time
-from lab.studies.served.held_out import RELEASED, released_answers, samples_as_typed
-from lab.studies.served.record import SETS, problems, recorded_models, served
-from lab.studies.served.records import DATA, Records
+from lab.studies.served.comparison import Comparison, is_right, plain_sample_time, writing_time
+from lab.studies.served.held_out import RELEASED, comparisons, released_answers
+from lab.studies.served.record import SETS
+from lab.studies.served.records import DATA
 from quorum.arithmetic.notation import in_model_notation
-from quorum.problems import ProblemRow
 from quorum.reranking.display.tables import Table
-from quorum.solving.defaults import SLOW_RACE
 
 
-def _line(title: str, rows: list[ProblemRow], released: Records) -> dict[str, str]:
-    generator, evaluator = recorded_models()
-    plain_time = fmean(one["num_tokens"] for row in rows for one in samples_as_typed(row, generator)[:2])
-    first_time = drawing_time = total_time = 0.0
-    num_short = num_right = num_solvable = 0
-    for row in rows:
-        solved = served(row, generator=generator, evaluator=evaluator, stop=SLOW_RACE)
-        drawn = solved.candidates
-        lengths = [candidate.num_tokens or 0 for candidate in drawn]
-        first_time += writing_time(lengths[:2])
-        drawing_time += writing_time(lengths)
-        total_time += answering_time(drawn, [candidate for candidate in drawn if candidate.score is not None])
-        num_short += len(drawn) == 2
-        num_right += is_right(row, solved.answer)
-        num_solvable += any(is_right(row, candidate.answer) for candidate in drawn)
+def _has_right_sample(question: Comparison) -> bool:
+    return any(is_right(question.row, candidate.answer) for candidate in question.current.drawn)
 
-    unit = plain_time * len(rows)
+
+def _line(title: str, questions: Sequence[Comparison]) -> dict[str, str]:
+    races = [[candidate.num_tokens or 0 for candidate in one.current.drawn] for one in questions]
+    plain_time = plain_sample_time(questions)
+    first_time = fmean(writing_time(lengths[:2]) for lengths in races)
+    drawing_time = fmean(writing_time(lengths) for lengths in races)
+    total_time = fmean(one.current.time for one in questions)
     return {
-        "questions": f"{title}, {len(rows)}",
-        "end after two samples": str(num_short),
-        "time of the first two": f"{first_time / unit:.2f}",
-        "of further samples": f"{(drawing_time - first_time) / unit:.2f}",
-        "of reading again": f"{(total_time - drawing_time) / unit:.2f}",
-        "right": str(num_right),
-        f"right with {RELEASED}": str(sum(is_right(row, released[row.id]["answer"]) for row in rows)),
-        "any sample is right": str(num_solvable),
+        "questions": f"{title}, {len(questions)}",
+        "end after two samples": str(sum(len(lengths) == 2 for lengths in races)),
+        "time of the first two": f"{first_time / plain_time:.2f}",
+        "of further samples": f"{(drawing_time - first_time) / plain_time:.2f}",
+        "of reading again": f"{(total_time - drawing_time) / plain_time:.2f}",
+        "right": str(sum(is_right(one.row, one.current.answer) for one in questions)),
+        f"right with {RELEASED}": str(sum(is_right(one.row, one.released.answer) for one in questions)),
+        "any sample is right": str(sum(map(_has_right_sample, questions))),
     }
 
 
@@ -45,8 +37,8 @@ def table() -> Table | None:
     released = released_answers(DATA)
     if released is None:
         return None
-    parts = {title: problems(name) for name, title in SETS.items()}
+    parts = {title: list(comparisons(name, released, DATA)) for name, title in SETS.items()}
     parts["everyday with rewritten numbers"] = [
-        row for row in problems("everyday") if in_model_notation(row.problem) != row.problem
+        one for one in parts["everyday"] if in_model_notation(one.row.problem) != one.row.problem
     ]
-    return Table.of(_line(title, rows, released) for title, rows in parts.items())
+    return Table.of(_line(title, questions) for title, questions in parts.items())

@@ -28,10 +28,11 @@ Item = TypeVar("Item")
 
 @dataclass(frozen=True)
 class Outcome:
-    """An answer, and the time that it took."""
+    """An answer, the time that it took, and the samples that were drawn for it, where they are known."""
 
     answer: str | None
     time: float
+    drawn: Sequence[Candidate] = ()
 
 
 @dataclass(frozen=True)
@@ -95,10 +96,17 @@ def recalculated_vote_accuracy(question: Comparison) -> float:
     return vote_accuracy(question.row, corrected)
 
 
+def first_samples(questions: Sequence[Comparison]) -> list[tuple[ProblemRow, Candidate]]:
+    """Every race draws the first two samples, so they are a fair draw of plain ones."""
+    return [(one.row, candidate) for one in questions for candidate in one.plain[:2]]
+
+
+def plain_sample_time(questions: Sequence[Comparison]) -> float:
+    return fmean(candidate.num_tokens or 0 for _, candidate in first_samples(questions))
+
+
 def line(title: str, questions: Sequence[Comparison]) -> dict[str, str]:
-    # Every race draws the first two samples, so they are a fair draw of plain ones.
-    first = [(one.row, candidate) for one in questions for candidate in one.plain[:2]]
-    plain_time = fmean(candidate.num_tokens or 0 for _, candidate in first)
+    first, plain_time = first_samples(questions), plain_sample_time(questions)
     vote_P = np.array([vote_accuracy(one.row, one.plain) for one in questions])
     current_P = np.array([is_right(one.row, one.current.answer) for one in questions], dtype=float)
     released_P = np.array([is_right(one.row, one.released.answer) for one in questions], dtype=float)

@@ -34,7 +34,7 @@ def comparisons(name: str, released: Records, folder: Path) -> Iterator[Comparis
     for row in problems(name):
         solved = served(row, generator=generator, evaluator=evaluator, stop=SLOW_RACE)
         scored = [candidate for candidate in solved.candidates if candidate.score is not None]
-        current = Outcome(solved.answer, answering_time(solved.candidates, scored))
+        current = Outcome(solved.answer, answering_time(solved.candidates, scored), solved.candidates)
         plain = as_written(row, samples_as_typed(row, generator))
         before = Outcome(released[row.id]["answer"], writing_time(released[row.id]["num_tokens"]))
         yield Comparison(row, plain, current, before)
