@@ -6,14 +6,13 @@ from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from threading import Lock
-from typing import Any, ClassVar, cast
+from typing import Any, ClassVar
 
 from quorum.errors import InputError, explained_imports
 from quorum.loading import by_name as load
 from quorum.loading.solving import LoadedModels, check_options, load_models, named_evaluator
 from quorum.models import Evaluator, Sampler
 from quorum.models.base_evaluator import as_evaluator
-from quorum.models.remote.api_keys import with_own_keys
 from quorum.solving import solver
 from quorum.solving.defaults import summary
 from quorum.solving.events import Event, Solved
@@ -87,9 +86,8 @@ class Solver(SolverOptions):
     @explained_imports()
     def _loaded(self) -> tuple[LoadedModels, solver.ProblemSolverConfig]:
         """The models, and how to solve."""
-        names = cast(tuple[str | Sampler, str | Evaluator | None], with_own_keys(self.generator, self.evaluator))
-        check_options(*names, self)
-        models = load_models(*names, self, command="solve")
+        check_options(self.generator, self.evaluator, self)
+        models = load_models(self.generator, self.evaluator, self, command="solve")
         asked, defaults = models.generation, models.defaults
         how = solver.ProblemSolverConfig.of(
             replace(self, n=defaults.n, stop=defaults.stop, recalculate=defaults.recalculate),

@@ -9,7 +9,7 @@ from dataclasses import asdict, replace
 from functools import partial
 from itertools import chain, islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, get_args
 
 from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, output_file
 from quorum.commands.model_options import add_solving_arguments, setting_overrides
@@ -118,7 +118,7 @@ def _settings(solver: "Solver", args: argparse.Namespace) -> dict[str, Any]:
     from quorum.loading.by_name import engine_name, model_digest
     from quorum.models.model_folder import Kind
     from quorum.models.prompts import SolutionPrompt
-    from quorum.models.remote.api_keys import recorded_name, with_own_keys
+    from quorum.models.remote.api_keys import recorded_name
     from quorum.runs.shards import unfinished_settings
 
     settings = {**solver.as_dict(), "generator": solver.generator, "evaluator": solver.evaluator, "json": args.json}
@@ -129,13 +129,11 @@ def _settings(solver: "Solver", args: argparse.Namespace) -> dict[str, Any]:
     if settings["evaluator"] not in (None, NONE):
         settings["evaluator_files"] = model_digest(settings["evaluator"], "evaluator")
     before = unfinished_settings(args.output)
-    generator, evaluator = with_own_keys(settings["generator"], settings["evaluator"])
-    with_keys: dict[Kind, str | None] = {"generator": generator, "evaluator": evaluator}
-    for kind, keyed in with_keys.items():
-        if keyed:
-            # A server may move, so its model's name counts. Runs of version 0.3 and before recorded the URL.
-            name = recorded_name(settings[kind])
-            settings[kind] = engine_name(keyed, kind) if "://" in keyed and before.get(kind) != name else name
+    for kind in get_args(Kind):
+        if model := settings[kind]:
+            # A server may move, so its model's name counts, unless the interrupted run has recorded the URL.
+            name = recorded_name(model)
+            settings[kind] = engine_name(model, kind) if "://" in model and before.get(kind) != name else name
     return settings
 
 

@@ -36,7 +36,7 @@ from quorum.models.model_folder import (
 )
 from quorum.models.names import AND, ASKING, members, on_ollama, split_connections
 from quorum.models.options import Precision
-from quorum.models.remote.api_keys import recorded_name, split_key, with_own_keys, without_secrets
+from quorum.models.remote.api_keys import recorded_name, split_key, without_secrets
 from quorum.models.vllm_names import VLLM as VLLM
 from quorum.models.vllm_names import split_vllm
 from quorum.samples.rows import STEP_SCORES, StepScore
@@ -68,7 +68,7 @@ def load_generator(
         InputError: there is no such model, it was trained as an evaluator, or it takes no `precision`.
     """
     check_option("--precision", precision, name)
-    if len(names := members(*with_own_keys(name))) > 1:
+    if len(names := members(name)) > 1:
         samplers = (
             load_generator(one, device=device, precision=precision_for(one, precision), chat=chat) for one in names
         )
@@ -463,7 +463,7 @@ def engine_name(name: str, kind: Kind) -> str:
     step_score, name = split_step_score(name)
     if step_score is not None:
         return f"{step_score}:{engine_name(name, kind)}"
-    if len(names := members(*with_own_keys(name))) > 1:
+    if len(names := members(name)) > 1:
         return AND.join(engine_name(one, kind) for one in names)
     if name == EMBEDDED:
         return name

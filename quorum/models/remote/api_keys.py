@@ -1,7 +1,7 @@
 """Which API key a server gets, and keeping keys out of messages.
 
 A server gets the key in the variable that its name gives, `URL#MODEL#key=VARIABLE`, or else in its provider's usual
-variable. Any other server gets OPENAI_API_KEY, unless OPENAI_BASE_URL or another server of the job may own this key.
+variable. OPENAI_API_KEY belongs to OPENAI_BASE_URL if that is set. Any other server gets no key.
 """
 
 import os
@@ -15,7 +15,6 @@ from quorum.models.names import AND, members, split_connections
 
 DEFAULT_VARIABLE = "OPENAI_API_KEY"
 PROVIDERS = {
-    "api.openai.com": DEFAULT_VARIABLE,
     "api.anthropic.com": "ANTHROPIC_API_KEY",
     "api.cerebras.ai": "CEREBRAS_API_KEY",
     "api.deepinfra.com": "DEEPINFRA_API_KEY",
@@ -47,7 +46,10 @@ Model = TypeVar("Model")
 
 def default_key(url: str) -> str:
     """The key for a server whose name gives no variable."""
-    return NO_KEY if _is_default_taken(url) else os.environ.get(_usual_variable(url)) or NO_KEY
+    variable = _usual_variable(url)
+    if variable is None:
+        return NO_KEY
+    return os.environ.get(variable) or NO_KEY
 
 
 def headers_for(url: str, api_key: str | None) -> dict[str, str]:
@@ -124,11 +126,10 @@ def with_own_keys(*models: Model) -> tuple[Model, ...]:
 
 def key_advice(url: str) -> str:
     """How to give a server its key."""
-    if _is_default_taken(url):
-        return f"{DEFAULT_VARIABLE} goes only to OPENAI_BASE_URL. Name this server's variable: URL#MODEL{KEY}VARIABLE."
     variable = _usual_variable(url)
-    alone = "" if urlsplit(url).hostname in PROVIDERS else " if this is the only server"
-    return f"Set {variable}{alone}, or name the variable with this server's key: URL#MODEL{KEY}VARIABLE."
+    if variable is None:
+        return f"Put this server's key into a variable, and name it after the model: URL#MODEL{KEY}VARIABLE."
+    return f"Set {variable}, or name the variable with this server's key: URL#MODEL{KEY}VARIABLE."
 
 
 def keep_secret(key: str) -> None:
@@ -154,20 +155,19 @@ def _openai_url() -> str:
     return os.environ.get("OPENAI_BASE_URL") or "https://api.openai.com"
 
 
-def _is_default_taken(url: str) -> bool:
-    """Whether a server would get OPENAI_API_KEY, but OPENAI_BASE_URL says that it belongs to another one."""
-    is_named = bool(os.environ.get("OPENAI_BASE_URL"))
-    return is_named and _usual_variable(url) == DEFAULT_VARIABLE and origin(url) != origin(_openai_url())
-
-
 def _environment_headers() -> dict[str, str]:
     headers = {name: os.environ[variable] for name, variable in OPENAI_HEADERS.items() if os.environ.get(variable)}
     lines = (line.partition(":") for line in os.environ.get("OPENAI_CUSTOM_HEADERS", "").split("\n"))
     return headers | {name.strip().lower(): value.strip() for name, colon, value in lines if colon}
 
 
-def _usual_variable(url: str) -> str:
-    return PROVIDERS.get(urlsplit(url).hostname or "", DEFAULT_VARIABLE)
+def _usual_variable(url: str) -> str | None:
+    """The variable whose key is known to be this server's. A provider's key travels only over HTTPS."""
+    scheme, host, _ = origin(url)
+    own = PROVIDERS.get(host) if scheme == "https" else None
+    if origin(url) == origin(_openai_url()) and not (own and os.environ.get(own)):
+        return DEFAULT_VARIABLE
+    return own
 
 
 def _urls(name: str) -> list[str]:
@@ -186,5 +186,4 @@ def _owns_default(name: str) -> bool:
 
 
 def _has_own_key(name: str) -> bool:
-    variables = {_usual_variable(url) for url in _urls(name)}
-    return KEY in name or DEFAULT_VARIABLE not in variables
+    return KEY in name or all(map(_usual_variable, _urls(name)))

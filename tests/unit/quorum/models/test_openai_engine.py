@@ -336,6 +336,7 @@ class TestFaults:
 class TestKeys:
     def test_the_key_comes_from_the_environment(self, server: TinyServer, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("OPENAI_API_KEY", "secret")
+        monkeypatch.setenv("OPENAI_BASE_URL", server.url)
         server.key = "secret"
         assert sampled(OpenAIEngine(server.url, MODEL))
 
@@ -345,7 +346,7 @@ class TestKeys:
 
     def test_a_wrong_key_is_not_shown(self, server: TinyServer) -> None:
         server.key = "mine"
-        with pytest.raises(InputError, match=r"rejects the API key: wrong key\. Set OPENAI_API_KEY") as caught:
+        with pytest.raises(InputError, match=r"rejects the API key: wrong key\. Put this server's key") as caught:
             sampled(OpenAIEngine(server.url, MODEL, api_key="yours"))
         assert "yours" not in str(caught.value)
 

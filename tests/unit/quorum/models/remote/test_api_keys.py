@@ -10,7 +10,7 @@ import pytest
 import quorum
 from quorum.cli import main
 from quorum.models.names import split_connections
-from quorum.models.remote.api_keys import PROVIDERS, default_key, headers_for, recorded_name, split_key, with_own_keys
+from quorum.models.remote.api_keys import PROVIDERS, default_key, headers_for, recorded_name, split_key
 
 OPENAI, ROUTER = "https://api.openai.com/v1#gpt", "https://openrouter.ai/api/v1#qwen"
 A, B = "http://127.0.0.1:1#a", "http://127.0.0.1:2#b"
@@ -27,34 +27,36 @@ def keys(monkeypatch):
 
 def keys_of(*names):
     """The key that each server of a job gets."""
-    places = [split_key(one) for name in with_own_keys(*names) for one in name.split(" + ")]
+    places = [split_key(one) for name in names for one in name.split(" + ")]
     return [key or default_key(place[place.index("http") :]) for place, key in places]
 
 
 @pytest.mark.parametrize(
     ("names", "expected"),
     [
-        ([A], [KEY]),
+        ([A], ["none"]),
         ([ROUTER], ["none"]),
-        (["http://127.0.0.1:1,http://127.0.0.1:2#a"], [KEY]),
-        (["http://127.0.0.1:1,http://127.0.0.1:2#a", f"verdicts:{A}"], [KEY, KEY]),
-        ([A, "compare:http://127.0.0.1:1/v1#another"], [KEY, KEY]),
-        ([f"{A} + {B}"], ["none", "none"]),
-        ([A, f"min:{B}"], ["none", "none"]),
+        (["https://llm.example.com/v1"], ["none"]),
+        (["http://api.openai.com/v1"], ["none"]),
+        (["https://api.openai.com:8443/v1"], ["none"]),
+        (["https://api.openai.com.example.com/v1"], ["none"]),
+        (["https://api.openai.com@example.com/v1"], ["none"]),
+        (["https://example.com/api.openai.com"], ["none"]),
+        (["https://API.openai.com:443/v1"], [KEY]),
         ([f"{ROUTER} + {OPENAI}"], ["none", KEY]),
         ([A, f"verdicts:{OPENAI} + {B}"], ["none", KEY, "none"]),
-        ([f"{A}#key=LAB_KEY", B], ["key-of-the-lab", KEY]),
+        ([f"{A}#key=LAB_KEY", B], ["key-of-the-lab", "none"]),
         ([f"{A}#key=OPENAI_API_KEY", B], [KEY, "none"]),
     ],
 )
 def test_who_gets_the_key(names, expected):
     assert keys_of(*names) == expected
-    assert with_own_keys(*with_own_keys(*names)) == with_own_keys(*names)
 
 
 def test_a_provider_gets_its_usual_variable(monkeypatch):
     monkeypatch.setenv("OPENROUTER_API_KEY", "of-the-router")
     assert keys_of(ROUTER, OPENAI) == ["of-the-router", KEY]
+    assert keys_of(ROUTER.replace("https:", "http:")) == ["none"]
 
 
 def test_the_key_belongs_to_the_base_url_of_the_environment(monkeypatch):
@@ -118,17 +120,26 @@ def test_two_generators_get_their_own_keys_and_no_file_has_one(tmp_path):
 def test_generator_and_evaluator_get_their_own_keys():
     with served() as (first, got_first), served() as (second, got_second):
         assert quorum.solve("3 + 4?", generator=first, evaluator=f"verdicts:{second}#key=LAB_KEY", n=2).answer == "7"
-    assert (got_first, got_second) == ({KEY}, {"key-of-the-lab"})
+    assert (got_first, got_second) == ({"none"}, {"key-of-the-lab"})
 
 
 @pytest.mark.parametrize(("option", "code"), [("--generator", 2), ("--evaluator", 0)])
 def test_a_key_that_a_server_repeats_is_not_shown(option, code, capsys):
-    with served(status=401) as (url, got):
-        assert main(["solve", "3 + 4?", "--n", "2", option, f"{url}#m"]) == code
+    with served() as (working, _), served(status=401) as (url, got):
+        model = f"{url}#m#key=OPENAI_API_KEY"
+        generator = [] if option == "--generator" else ["--generator", working]
+        assert main(["solve", "3 + 4?", "--n", "2", *generator, option, model]) == code
     said = "".join(capsys.readouterr())
     assert got == {KEY}
     assert KEY not in said
     assert "wrong key ***" in said
+
+
+def test_a_server_that_wants_a_key_gets_none_and_the_error_says_how_to_pass_one(capsys):
+    with served(status=401) as (url, got):
+        assert main(["solve", "3 + 4?", "--generator", url]) == 2
+    assert got == {"none"}
+    assert "URL#MODEL#key=VARIABLE" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
@@ -156,7 +167,7 @@ def test_no_key_follows_a_redirect_to_another_server(user, monkeypatch):
 
 def test_a_key_follows_a_redirect_within_its_server():
     with served(redirect="/new") as (url, got):
-        assert quorum.solve("3 + 4?", generator=url, n=2).answer == "7"
+        assert quorum.solve("3 + 4?", generator=f"{url}#m#key=OPENAI_API_KEY", n=2).answer == "7"
     assert got == {KEY}
 
 
@@ -171,5 +182,5 @@ def test_another_machine_is_reached_through_the_proxy(monkeypatch):
     with served() as (proxy, got):
         monkeypatch.setenv("http_proxy", proxy)
         monkeypatch.setenv("no_proxy", "other.invalid")
-        assert quorum.solve("3 + 4?", generator="http://model.invalid/v1", n=2).answer == "7"
+        assert quorum.solve("3 + 4?", generator="http://model.invalid/v1#m#key=OPENAI_API_KEY", n=2).answer == "7"
     assert got == {KEY}
