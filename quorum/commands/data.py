@@ -12,6 +12,7 @@ from quorum.commands.files import OUTPUT_HELP, check_not_read
 from quorum.commands.options import add_field_argument, positive, seed
 from quorum.errors import InputError, unknown
 from quorum.reranking.display.numbers import counted
+from quorum.samples.formats.slices import file_and_slice
 from quorum.terminal import inert
 
 if TYPE_CHECKING:
@@ -38,7 +39,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="NAME",
         help="arith (generated word problems), everyday (generated short questions), gsm8k, math, math500, svamp, "
         "asdiv, prm800k, gsm-python, mathqa-python, mathqa-python-unfiltered, humaneval, mbpp, apps, or a file of "
-        "problems",
+        "problems, which may have a slice, as in p.csv[:40]",
     )
     parser.add_argument("-i", "--input", type=Path, nargs="+", metavar="FILE", help="files of the set; - is stdin")
     parser.add_argument("-o", "--output", type=Path, metavar="FILE", help=f"{OUTPUT_HELP} (default: stdout)")
@@ -86,7 +87,7 @@ def run(args: argparse.Namespace) -> int:
     check_output_name(args.output)
     if not to_stdout and args.name in (ARITH, EVERYDAY) and args.limit is None:
         raise InputError(f"{args.name} never ends, so a file needs --limit, such as --limit 10000.")
-    read = [*(args.input or [Path(args.name)]), *args.exclude]
+    read = [file_and_slice(path)[0] for path in (*(args.input or [Path(args.name)]), *args.exclude)]
     read = [path for path in read if path == STDIN or path.exists()]
     check_not_read(read, None if to_stdout else args.output, args.manifest)
     num_rows = write_records(_lines(rows, args.manifest), args.output)
@@ -141,7 +142,7 @@ def _rows(args: argparse.Namespace, counts: "ReadCounts", converted: "Conversion
     problem_set = SETS.get(args.name)
     if problem_set is None and args.input:
         raise InputError(f"--input needs the name of a set, got {args.name!r}. Use one of {', '.join(SETS)}.")
-    if problem_set is None and args.name != "-" and not Path(args.name).exists():
+    if problem_set is None and args.name != "-" and not file_and_slice(Path(args.name))[0].exists():
         names = ", ".join((ARITH, EVERYDAY, *SETS, PRM800K, *PROGRAM_SETS))
         raise InputError(f"there is no set or file {args.name!r}. Sets: {names}.")
     if args.input or problem_set is None:

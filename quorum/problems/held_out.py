@@ -17,6 +17,7 @@ from quorum.problems.read import read_problems
 from quorum.problems.sets import ProblemRow
 from quorum.problems.templates import question_in
 from quorum.samples.fields.parse import parse_object, shown_keys
+from quorum.samples.formats.slices import file_and_slice
 from quorum.samples.formats.sources import raw_records
 from quorum.samples.write import atomic_file, write_lines
 from quorum.types import Problem
@@ -60,7 +61,7 @@ def write_manifest(manifest: Manifest, path: Path) -> None:
 
 def is_manifest(path: Path) -> bool:
     """Whether a file has hashes instead of problems."""
-    first = next(iter(raw_records(path)), None)
+    first = next(iter(raw_records(file_and_slice(path)[0])), None)
     return first is not None and "hash" in parse_object(first[1], path, first[0])
 
 

@@ -1,10 +1,11 @@
 """Problem sets by name in recipes, such as `math:train[200:]`, in place of files that someone has to prepare.
 
 A whole split is downloaded once and kept as a file. Public sets are often sorted by subject, so a slice counts in a
-fixed shuffled order, the same on every machine.
+fixed shuffled order, the same on every machine. A slice of a file, such as `p.csv[:40]`, counts in the file's order.
 """
 
 import itertools
+import json
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -17,10 +18,11 @@ from pydantic import BaseModel
 from quorum.errors import InputError, unknown
 from quorum.problems.held_out import HeldOut, problem_hash
 from quorum.problems.programs import gsm_python
-from quorum.problems.read import SETS, ProblemOptions, load_problems, read_problems, report_skipped
+from quorum.problems.read import SETS, ProblemOptions, load_problems, read_problems, report_skipped, sliced_records
 from quorum.problems.sets import ProblemRow
 from quorum.problems.words import WORDS, words
 from quorum.runs.resuming import lines_hash
+from quorum.samples.formats.slices import WHOLE, file_and_slice
 from quorum.samples.rows import ReadCounts
 from quorum.samples.write import atomic_file, write_lines
 from quorum.terminal import say
@@ -35,7 +37,7 @@ _HELD_OUT = re.compile(r"(?:^|\.)(?:(?:test|transfer|evaluation|validation\w*)\.
 
 
 def with_problem_files(recipe: Recipe, *, generated: Mapping[str, Generated] | None = None) -> Recipe:
-    """The recipe with files in place of its named sets.
+    """The recipe with files in place of its named sets and of its slices of files.
 
     Named sets that are trained on lose the problems that the recipe holds out for validation and tests. MATH, for
     example, has near duplicates within and between its splits.
@@ -47,13 +49,15 @@ def with_problem_files(recipe: Recipe, *, generated: Mapping[str, Generated] | N
         InputError: a set or split does not exist or cannot be downloaded, or a slice is empty.
     """
     paths = dict(_paths(recipe, ""))
+    slices = {place: _stored_slice(path) for place, path in paths.items() if file_and_slice(path)[1] != WHOLE}
+    paths |= slices
     named = {place: match for place, path in paths.items() if (match := _match(path))}
     rows = partial(_rows, generated=generated or {})
     files = {place: _stored(match, rows(match)) for place, match in named.items() if _HELD_OUT.search(place)}
     if len(files) < len(named):
         held_out = [HeldOut.read(path) for place, path in (paths | files).items() if _HELD_OUT.search(place)]
         files |= {place: _stored(m, _apart(m, rows(m), held_out)) for place, m in named.items() if place not in files}
-    replaced: Recipe = _with_paths(recipe, "", files)
+    replaced: Recipe = _with_paths(recipe, "", slices | files)
     return replaced
 
 
@@ -107,11 +111,20 @@ def _apart(name: re.Match[str], rows: Sequence[ProblemRow], held_out: Sequence[H
 
 
 def _stored(name: re.Match[str], rows: Sequence[ProblemRow]) -> Path:
-    """A file with the rows. Its name changes with its content, so runs never disturb each other."""
     if not rows:
         raise InputError(f"{name[0]}: this leaves no problems. Choose another split or slice.")
-    lines = [row.to_json() for row in rows]
-    path = cache_folder() / "slices" / f"{name['set']}-{name['split']}-{lines_hash(lines)[:12]}.jsonl"
+    return _file_with([row.to_json() for row in rows], name=f"{name['set']}-{name['split']}")
+
+
+def _stored_slice(path: Path) -> Path:
+    file, part = file_and_slice(path)
+    lines = [json.dumps(record, ensure_ascii=False, default=str) for record in sliced_records(file, part)]
+    return _file_with(lines, name=file.name)
+
+
+def _file_with(lines: Sequence[str], *, name: str) -> Path:
+    """A file with the lines. Its name changes with its content, so runs never disturb each other."""
+    path = cache_folder() / "slices" / f"{name}-{lines_hash(lines)[:12]}.jsonl"
     if not path.exists():
         _write(path, lines)
     return path
@@ -119,7 +132,7 @@ def _stored(name: re.Match[str], rows: Sequence[ProblemRow]) -> Path:
 
 def _write(path: Path, lines: Iterable[str]) -> None:
     try:
-        path.parent.mkdir(parents=True, exist_ok=True)
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)  # slices hold the user's own problems
     except OSError as error:
         raise InputError(f"{path.parent}: cannot write here: {error.strerror}. Set XDG_CACHE_HOME.") from error
     with atomic_file(path) as file:

@@ -5,11 +5,11 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from pydantic import ValidationError
 
-from quorum.errors import InputError, RowError, unknown
+from quorum.errors import InputError, RowError, place_of, unknown
 from quorum.problems.apps_folders import split_folders, split_records
 from quorum.problems.sets import (
     ANY,
@@ -30,9 +30,12 @@ from quorum.problems.sets import (
 from quorum.samples.detection.tables import find_table
 from quorum.samples.fields.columns import NAMES, column_named
 from quorum.samples.fields.parse import Raw, field_error, parse_object, shown
+from quorum.samples.formats.slices import WHOLE, file_and_slice
 from quorum.samples.formats.sources import STDIN, data_files, kind_of, raw_records
 from quorum.samples.rows import ReadCounts
 from quorum.terminal import say
+
+Item = TypeVar("Item")
 
 SETS = {problem_set.name: problem_set for problem_set in (GSM8K, MATH, MATH500, SVAMP, ASDIV, HUMANEVAL, MBPP, APPS)}
 
@@ -56,7 +59,8 @@ class ProblemOptions:
         problem_set: the set that the records belong to; None detects it from the first record of each file. Users
             cannot correct a public set, so if it is named, a few bad rows are skipped.
         fields: row field -> name in the records. If given, no set is detected.
-        split: the split of rows that do not name one. Rows with another split are left out.
+        split: keep only the rows that name this split, or whose file does. Rows without any split are refused, unless
+            they are a copy of `problem_set`: this then says which of its splits they are.
         skip_bad_rows: count and skip bad rows instead of stopping at the first.
     """
 
@@ -78,7 +82,8 @@ def read_problems(
     with `train`, `validation`, `valid`, `dev` or `test` in it determines the split.
 
     Args:
-        paths: files in any format of docs/formats.md; folders; or `-` for standard input.
+        paths: files in any format of docs/formats.md; folders; or `-` for standard input. A file may have a slice,
+            as in `p.csv[:40]`, which counts in the file's order and keeps the ids.
         options: see ProblemOptions.
         counts: updated as rows are consumed.
 
@@ -92,11 +97,14 @@ def read_problems(
             raise unknown("--field", name, ProblemRow.model_fields)
     if options.fields is not None and "problem" not in options.fields:
         raise InputError("--field must say which field has the problem. Add --field problem=NAME.")
-    splits = {Path(path): split_folders(Path(path)) for path in paths}
+    slices: dict[Path, list[slice]] = {}
+    for file, part in (file_and_slice(Path(path)) for path in paths):
+        slices.setdefault(file, []).append(part)
+    splits = {path: split_folders(path) for path in slices}
     folders, others = list(itertools.chain(*splits.values())), [path for path in splits if not splits[path]]
     files = [*(data_files(others) if others or not folders else []), *folders]
     reader = _ProblemReader(options, counts)
-    return reader.checked(reader.files(files))
+    return reader.checked(reader.files(files, slices))
 
 
 def load_problems(
@@ -166,6 +174,7 @@ class _ProblemReader:
         self._first_error: RowError | None = None
         self._places: dict[str, tuple[Path, int]] = {}
         self._numbers: dict[str, int] = {}
+        self._other_splits: set[str] = set()
 
     def checked(self, rows: Iterator[ProblemRow]) -> Iterator[ProblemRow]:
         """The rows, and then an error if more were skipped than a public set can explain."""
@@ -177,16 +186,21 @@ class _ProblemReader:
         if self._reports:
             report_skipped(self._counts)
 
-    def files(self, files: list[Path]) -> Iterator[ProblemRow]:
+    def files(self, files: list[Path], slices: Mapping[Path, list[slice]]) -> Iterator[ProblemRow]:
         for path in files:
             stem = "stdin" if path == STDIN else path.name.removesuffix(".gz").removesuffix(kind_of(path))
-            yield from self.records(path, _records(path), name=stem, split=split_in_name(path.name))
+            rows = self.records(path, _records(path), name=stem, split=split_in_name(path.name))
+            parts = slices.get(path, [WHOLE])
+            yield from rows if WHOLE in parts else _sliced(list(rows), parts, path)
+        if self._other_splits and not self._counts.num_rows:
+            raise unknown("split", str(self._options.split), sorted(self._other_splits))
 
     def records(
         self, path: Path, records: Iterable[tuple[int, Raw]], *, name: str, split: str | None
     ) -> Iterator[ProblemRow]:
         problem_set = self._options.problem_set
-        split = self._options.split or split
+        if problem_set is not None:
+            split = split or self._options.split
         for line, raw in records:
             try:
                 record = parse_object(raw, path, line, remedy=_REMEDY)
@@ -201,9 +215,23 @@ class _ProblemReader:
                 self._first_error = self._first_error or error
                 self._counts.add_bad_row(error)
                 continue
-            if self._options.split in (None, row.split):
+            if self._is_in_split(row, path, line):
                 self._counts.num_rows += 1
                 yield row
+
+    def _is_in_split(self, row: ProblemRow, path: Path, line: int) -> bool:
+        wanted = self._options.split
+        if wanted is None:
+            return True
+        if row.split is None:
+            raise InputError(
+                f"{place_of(path, line)}: neither the row nor the file's name has a split, so --split cannot choose. "
+                f'Add a column `split`, or take slices instead, such as "{path}[:40]" and "{path}[40:]".'
+            )
+        if _SPLITS.get(row.split, row.split) == _SPLITS.get(wanted, wanted):
+            return True
+        self._other_splits.add(row.split)
+        return False
 
     def _row(
         self, record: dict[str, Any], problem_set: ProblemSet, path: Path, line: int, *, defaults: ProblemFields
@@ -220,6 +248,26 @@ class _ProblemReader:
         if first != (path, line):
             raise RowError(path, line, f"the id {shown(row.id)} was already used at {first[0]}:{first[1]}. {_REMEDY}")
         return row
+
+
+def _sliced(rows: list[Item], parts: Sequence[slice], path: Path) -> list[Item]:
+    """The rows of a file that are in one of the slices. Raises InputError if there are none."""
+    chosen = sorted({number for part in parts for number in range(len(rows))[part]})
+    if not chosen:
+        raise InputError(f"{path}: the slice leaves none of its {len(rows):,} problems. Choose another one.")
+    return [rows[number] for number in chosen]
+
+
+def sliced_records(path: Path, part: slice) -> list[dict[str, Any]]:
+    """The records in a slice of a file, with all their columns. Problems get the ids that they have in the whole file.
+
+    Raises:
+        InputError: the file cannot be read, or the slice is empty.
+    """
+    records = [parse_object(raw, path, line, remedy=_REMEDY) for line, raw in _records(path)]
+    if records and _has_question(records) and column_named((*NAMES["id"], *NAMES["generation"]), records[0]) is None:
+        records = [{"id": row.id, **record} for row, record in zip(read_problems([path]), records, strict=True)]
+    return _sliced(records, [part], path)
 
 
 def _records(path: Path) -> Iterator[tuple[int, Raw]]:

@@ -103,18 +103,18 @@ def test_answers_in_files_for_verl(tmp_path: Path) -> None:
 
 
 def test_mapped_fields_in_gzip(tmp_path: Path) -> None:
-    path = tmp_path / "mine.jsonl.gz"
+    path = tmp_path / "mine-dev.jsonl.gz"
     path.write_bytes(gzip.compress(b'{"q": "2 + 2?", "a": "2 + 2 = 4\\n#### 4"}\n{"q": "1 + 2?", "a": "3"}\n'))
     options = ProblemOptions(fields={"problem": "q", "expected_answer": "a"}, split="dev")
     first, second = read_problems([path], options=options)
     assert fields(first) == {
-        "id": "mine-dev-0",
+        "id": "mine-dev-validation-0",
         "problem": "2 + 2?",
         "expected_answer": "4",
         "solution": "2 + 2 = 4\n#### 4",
-        "split": "dev",
+        "split": "validation",
     }
-    assert (second.id, second.expected_answer, second.solution) == ("mine-dev-1", "3", None)
+    assert (second.id, second.expected_answer, second.solution) == ("mine-dev-validation-1", "3", None)
 
 
 def test_parquet(tmp_path: Path) -> None:
