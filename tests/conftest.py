@@ -4,6 +4,7 @@ import os
 from collections import Counter
 from collections.abc import Iterator
 from multiprocessing import forkserver
+from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -46,6 +47,24 @@ def same_examples_in_every_process():
     with pytest.MonkeyPatch.context() as patch:
         if settings().derandomize:
             patch.setattr(providers, "_get_local_constants", lambda: providers._local_constants)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def without_the_local_model(tmp_path_factory):
+    """A test that falls back to `local` fails at once, instead of loading or downloading gigabytes.
+
+    Tests see the user's cache, but a file blocks the folder of its models. Those of `local` bring their own cache.
+    """
+    real, cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache"), tmp_path_factory.mktemp("cache")
+    (cache / "quorum").mkdir()
+    (cache / "quorum" / "models").touch()
+    for path in (*real.glob("*"), *real.glob("quorum/*")):
+        link = cache / path.relative_to(real)
+        if not link.exists():
+            link.symlink_to(path)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_CACHE_HOME", str(cache))
         yield
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.loading import by_name
 from quorum.loading.serving import NamedModels
 from quorum.models import Completion, Request, SamplingParams

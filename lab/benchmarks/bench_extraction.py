@@ -22,7 +22,7 @@ from statistics import median
 
 from lab.benchmarks.timing import print_ratio, take_turns
 from quorum.answers import extract_answer
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 
 PATTERNS = (
     re.compile(r"\\boxed\{([^{}]*)\}"),

@@ -3,13 +3,7 @@
     make serve
     python -m lab.benchmarks.bench_questions
 
-These are ten questions of the test sets. The cascade's study has twenty others: ten short ones that are easy to write
-as programs, and ten of its everyday test set.
-
-    quorum serve --generator local --method cascade --port 8001
-    python -m lab.benchmarks.bench_questions --cascade-url http://127.0.0.1:8001
-
-To continue an interrupted run, `--skip` the questions that it has printed.
+These are ten questions of the test sets. To continue an interrupted run, `--skip` the questions that it has printed.
 """
 
 import json
@@ -23,28 +17,15 @@ from urllib.request import Request, urlopen
 import quorum
 from lab.benchmarks.bench_decoding import started
 from lab.benchmarks.timing import options
-from lab.studies.cascade import problems as cascade
 from lab.studies.served.record import problems
 from quorum.loading.generation import generation
 from quorum.loading.local import LOCAL, LOCAL_SAMPLING
 from quorum.models.options import GeneratorOptions
 from quorum.reranking.display.tables import Table
 
-PLAIN, NUM_EVERYDAY = "llama.cpp", 10
+PLAIN, SERVED = "llama.cpp", "make serve"
 NUM_TEST_QUESTIONS = {"everyday": 5, "gsm8k": 3, "math": 2}  # in the proportions of the sets
 WARM_UP = "What is 12 * 12?"
-QUESTIONS = {
-    "A warehouse has 347 pallets with 286 boxes each. 12,480 boxes are shipped. How many are left?": "86762",
-    "I invest $2,500 at 4.2%, compounded yearly. How much do I have after 6 years?": "3199.97",
-    "What is 4837 * 2916?": "14104692",
-    "A shirt costs $25 and is 20% off. What is the sale price?": "20",
-    "My phone plan is $43.75 a month plus 8.6% tax. What do I pay in a year, to the nearest cent?": "570.15",
-    "A train travels 60 miles per hour for 2.5 hours. How far does it go?": "150",
-    "Solve for x: 2x + 3 = 11": "4",
-    "A bat and a ball cost $1.10 in total. The bat costs $1.00 more than the ball. What does the ball cost?": "0.05",
-    "How many positive divisors does 196 have?": "9",
-    "A school orders 138 boxes of 144 pencils and shares them among 27 classes. How many does each class get?": "736",
-}
 
 
 @dataclass(frozen=True)
@@ -52,10 +33,9 @@ class Outcome:
     total_s: float
     is_right: bool
     score_s: float = 0.0
-    is_by_programs: bool = False
 
     def __str__(self) -> str:
-        return f"{self.total_s:.0f} s, {'right' if self.is_right else 'wrong'}{' by programs' * self.is_by_programs}"
+        return f"{self.total_s:.0f} s, {'right' if self.is_right else 'wrong'}"
 
 
 def solved(url: str, question: str, **changes: int) -> Any:
@@ -82,14 +62,13 @@ def timed_solve(url: str, question: str, expected: str) -> Outcome:
     reply = solved(url, question)
     total_s = time.perf_counter() - start_s
     is_right = bool(quorum.grade(reply["answer"], expected=expected, problem=question))
-    return Outcome(total_s, is_right, reply["timings"]["score_s"], reply.get("stage") == "programs")
+    return Outcome(total_s, is_right, reply["timings"]["score_s"])
 
 
 def summary(outcomes: list[Outcome], plain: list[Outcome]) -> dict[str, str]:
     seconds = [one.total_s for one in outcomes]
     return {
         "right": f"{sum(one.is_right for one in outcomes)} of {len(outcomes)}",
-        "by programs": str(sum(one.is_by_programs for one in outcomes)),
         "seconds": f"{median(seconds):.0f} ({min(seconds):.0f} to {max(seconds):.0f})",
         "plain samples": f"{sum(seconds) / sum(one.total_s for one in plain):.2f}",
         "at worst": f"{max(ours / theirs.total_s for ours, theirs in zip(seconds, plain, strict=True)):.2f}",
@@ -97,28 +76,21 @@ def summary(outcomes: list[Outcome], plain: list[Outcome]) -> dict[str, str]:
     }
 
 
-def questions(*, has_cascade: bool) -> dict[str, str]:
+def questions() -> dict[str, str]:
     """The questions, with their expected answers."""
-    if has_cascade:
-        short, rows = QUESTIONS, cascade.problems("everyday-test")[:NUM_EVERYDAY]
-    else:
-        short, rows = {}, [row for name, number in NUM_TEST_QUESTIONS.items() for row in problems(name)[:number]]
-    return short | {row.problem: row.expected_answer or "" for row in rows}
+    rows = [row for name, number in NUM_TEST_QUESTIONS.items() for row in problems(name)[:number]]
+    return {row.problem: row.expected_answer or "" for row in rows}
 
 
 def main() -> None:
-    args = options(__doc__, url="http://127.0.0.1:8000", cascade_url=None, skip=0)
-    urls, plain = {"make serve": args.url}, started(drafts=False)
-    if args.cascade_url is not None:
-        urls["cascade"] = args.cascade_url
+    args = options(__doc__, url="http://127.0.0.1:8000", skip=0)
+    plain = started(drafts=False)
     plain_sample(plain, WARM_UP, max_tokens=1)  # each then has its prompt in the cache
-    for url in urls.values():
-        solved(url, WARM_UP, n=2, max_tokens=1)
-    outcomes: dict[str, list[Outcome]] = {name: [] for name in (PLAIN, *urls)}
-    for question, expected in islice(questions(has_cascade="cascade" in urls).items(), args.skip, None):
+    solved(args.url, WARM_UP, n=2, max_tokens=1)
+    outcomes: dict[str, list[Outcome]] = {PLAIN: [], SERVED: []}
+    for question, expected in islice(questions().items(), args.skip, None):
         outcomes[PLAIN].append(timed_plain(plain, question, expected))
-        for name, url in urls.items():
-            outcomes[name].append(timed_solve(url, question, expected))
+        outcomes[SERVED].append(timed_solve(args.url, question, expected))
         print(question, "; ".join(f"{name}: {done[-1]}" for name, done in outcomes.items()), sep="\n  ", flush=True)
     print(Table.of([{"asked": name, **summary(done, outcomes[PLAIN])} for name, done in outcomes.items()]))
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from lab.benchmarks.bench_long_samples import measure
 from lab.benchmarks.timing import options, print_ratio
 from lab.studies.public_data import data_file
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 
 SCRIPT = r"""
 import gzip, json, sys

@@ -15,7 +15,7 @@ from math_verify import parse, verify
 
 from lab.benchmarks.bench_answers import clear_caches
 from lab.benchmarks.timing import options, print_ratio
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.rewards import correct
 from quorum.samples import Row, read_rows
 

@@ -21,7 +21,7 @@ import torch
 
 from lab.benchmarks.models import random_model
 from lab.benchmarks.timing import options, print_ratio
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.evaluator.scored_files import largest_drift
 from quorum.evaluator.scoring import Scorer, VerdictModel
 from quorum.models.loading import load_model

@@ -13,7 +13,7 @@ from typing import Any
 from urllib.request import Request, urlopen
 
 from lab.benchmarks.timing import options
-from lab.studies.cascade.problems import problems
+from lab.studies.questions import problems
 from quorum.loading.local import LOCAL_SAMPLING
 from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.llama_engine import CONTEXTS, prepare

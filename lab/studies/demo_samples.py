@@ -4,7 +4,7 @@
     quorum sample problems.jsonl --generator Qwen/Qwen2.5-Coder-0.5B-Instruct --n 16 --batch 16 \\
         --temperature 0.7 --top-p 0.95 --top-k 0 --max-tokens 512 -o samples.jsonl
     quorum train probe samples.jsonl --model Qwen/Qwen2.5-Coder-0.5B-Instruct -o probe
-    python -m lab.studies.demo_samples probe/scored.jsonl -o quorum/embedded/demo_samples.jsonl.gz
+    python -m lab.studies.demo_samples probe/scored.jsonl -o quorum/demo/demo_samples.jsonl.gz
 
 Sampling takes two hours on two processor cores, and minutes on a GPU. The shipped samples are from a copy of the model
 with 4-bit weights. They solve problems 0 to 135 and 160 to 223.

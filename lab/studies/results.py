@@ -2,7 +2,7 @@
 
     python -m lab.studies.results
 
-`quorum/embedded/demo_samples.jsonl.gz` has solutions by Qwen2.5-Coder-0.5B-Instruct. The files in `lab/studies/data/`
+`quorum/demo/demo_samples.jsonl.gz` has solutions by Qwen2.5-Coder-0.5B-Instruct. The files in `lab/studies/data/`
 are from `lab/studies/probe_study.py`, except for `humaneval.jsonl.gz` and `mbpp.jsonl.gz`, which have the test results
 of its programs; `rest_em_round_2.jsonl.gz`, which has its answers after self-training on GSM8K; and `olmo.jsonl.gz`.
 """
@@ -13,7 +13,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from quorum.api.sample_data import grade_samples
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.reranking.display.names import stem, title
 from quorum.reranking.estimators.estimates import Estimate, estimate
 from quorum.reranking.grading.grade import GradedProblem

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from lab.studies.public_data import data_file
 from lab.studies.zero_eval import GROUPS, graded_group
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.reranking.grading.excerpts import TRAINING_CHARS
 from quorum.reranking.grading.grade import GradedProblem, grade_rows
 from quorum.reranking.learned.dataset import Dataset

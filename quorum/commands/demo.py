@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import quorum
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.errors import QuorumError
 from quorum.installation import install_command, installed_version, local_model_command
 from quorum.terminal import inert

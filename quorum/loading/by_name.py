@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from quorum.errors import InputError
-from quorum.installation import REAL_MODEL_NOTE, local_model_command
+from quorum.installation import REAL_MODEL_NOTE, installed_version, local_model_command
 from quorum.loading.local import LOCAL, is_local
 from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.base_sampler import BaseSampler
@@ -311,6 +311,13 @@ def download(name: str) -> None:
             from quorum.models.llama_engine import prepare
 
             prepare(None if is_local(one) else one)
+
+
+def has_local() -> bool:
+    """Whether `local` is installed and downloaded."""
+    from quorum.models.llama_cpp.model_file import model_path
+
+    return installed_version("xllamacpp") is not None and model_path().exists()
 
 
 def check_option(option: str, value: str | None, *names: str | None) -> None:

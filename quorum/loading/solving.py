@@ -13,7 +13,7 @@ from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.base_sampler import BaseSampler, as_sampler
 from quorum.programs.sandbox import check_interpreter
 from quorum.solving.defaults import Calibrations, Defaults, derive_defaults, evaluator_name
-from quorum.solving.options import SolverOptions
+from quorum.solving.options import NONE, SolverOptions
 
 
 @dataclass(frozen=True)
@@ -34,6 +34,15 @@ class _UnloadedGenerator(BaseSampler):
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         raise NotImplementedError
+
+
+class NoGenerator(BaseSampler):
+    """The generator of a server that only scores and reranks."""
+
+    name = NONE
+
+    def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
+        return iter(())
 
 
 def _before_loading(generator: str | Sampler) -> BaseSampler:

@@ -12,7 +12,7 @@ from urllib.request import Request, urlopen
 
 import pytest
 
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from tests.processes import wait_until
 from tests.tiny_models import save_tiny_model
 

@@ -32,7 +32,7 @@ import yaml  # type: ignore[import-untyped]  # ships no types
 from quorum.cli import COMMANDS, main
 from quorum.commands.train import TRAINERS
 from quorum.config import check_recipe
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.errors import InputError
 from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import STRATEGIES

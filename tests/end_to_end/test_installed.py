@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 
 ROOT = Path(__file__).parents[2]
 PARTS = {name: name for name in ("evaluator", "generator", "recipes", "server")} | {"rerank": "reranking"}

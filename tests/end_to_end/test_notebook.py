@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from tests.processes import HANGS_S
 
 nbclient = pytest.importorskip("nbclient")

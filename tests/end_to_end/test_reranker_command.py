@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from quorum.cli import main
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 
 SCORE = "reward_model_score"
 

@@ -11,7 +11,7 @@ import pytest
 
 from quorum import report
 from quorum.cli import main
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.rewards import correct
 
 trl = pytest.importorskip("trl")

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 
 ROOT = Path(__file__).parents[2]
 PACKAGES = ("quorum", "server", "generator", "evaluator", "rerank")

@@ -10,7 +10,7 @@ from pathlib import Path
 from random import Random
 from typing import NamedTuple
 
-from lab.studies.cascade import problems as cascade
+from lab.studies import questions as development
 from lab.studies.local_verifier.record import recorded_rows
 from lab.studies.local_verifier.training_set import NUM_OWN_ROWS
 from lab.studies.recalculation.problems import SETS
@@ -64,9 +64,9 @@ class Question:
 
 def _recorded() -> Iterator[tuple[ProblemRow, bool, Record]]:
     """Each sample's question, whether it was asked to be short, and its record."""
-    rows = {row.id: row for name in cascade.TEST_SETS for row in cascade.problems(name)}
-    for name in cascade.TEST_SETS:
-        for race in _lines(cascade.DATA / "words" / f"{name}.jsonl"):
+    rows = {row.id: row for name in development.TEST_SETS for row in development.problems(name)}
+    for name in development.TEST_SETS:
+        for race in _lines(development.DATA / "words" / f"{name}.jsonl"):
             yield from ((rows[race["id"]], False, sample) for sample in race["samples"])
     for sample in _lines(DATA / "short.jsonl"):
         yield rows[sample["id"]], True, sample

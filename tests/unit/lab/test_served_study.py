@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from lab.studies.cascade.problems import DATA as DEVELOPMENT
+from lab.studies.questions import DATA as DEVELOPMENT
 from lab.studies.served import held_out, model, record, records
 from lab.studies.served.record import SETS, problems
 from quorum.models.protocols import Completion

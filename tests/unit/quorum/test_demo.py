@@ -12,7 +12,7 @@ import pytest
 from quorum.answers import Grade, grade
 from quorum.cli import main
 from quorum.commands import demo
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.loading import by_name as load
 from quorum.samples.rows import Row
 

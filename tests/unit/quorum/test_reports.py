@@ -6,7 +6,7 @@ import pytest
 
 import quorum
 from quorum.api.reports import SampleReport
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.reranking.display.markup import to_html
 from quorum.reranking.display.tables import Table
 
