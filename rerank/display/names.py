@@ -8,6 +8,7 @@ from quorum.reranking.strategies import RERANKER as RERANKER
 from quorum.reranking.strategies import STRATEGIES
 
 MOST_PROBABLE = "the reranker's most probable answer"
+CROSS_VALIDATED = "reranker.cv"  # new rerankers that a report trains on its own samples
 # Metrics that are not strategies: title, description, colour.
 BASELINES = {
     "mean": ("Mean", "one sample, on average", "#7f7f7f"),

@@ -12,6 +12,7 @@ from quorum.reranking.learned.subsets import TrainingSubsets
 from quorum.types import FloatArray
 
 THRESHOLDS = (0.0, 0.2, 0.4, 0.5, 0.6, 0.7, 0.8, 0.85, 0.9, 0.95, 0.98, 0.99)
+MIN_PROBLEMS_FOR_RISK = 200  # to learn from; with 50, up to 21% were wrong at a risk of 10% (docs/results.md)
 Z = 1.2816  # of a one-sided 90% bound
 
 
