@@ -1,6 +1,6 @@
 """Calibrated scores and confidences, as stored on an evaluator's card, and fitting them to graded samples.
 
-Only the functions that fit import SciPy, which takes longer than scoring with the embedded evaluator.
+Only the functions that fit import SciPy, because the import is slow.
 
 Shapes: M scored samples, or problems with one selection each; G distinct scores.
 """

@@ -37,7 +37,6 @@ PLACE = re.compile(r"(<!-- generated: ([\w.]+) -->\n).*?(<!-- end of generated -
 COMBINED = (
     ("method", "aggregate"),
     ("method", "refine"),
-    ("method", "cascade"),
     ("stop", "race"),
     ("stop", "lossless"),
     ("stop", "anytime:0.05"),
@@ -184,7 +183,7 @@ def combinations() -> Iterator[str]:
 
 def is_accepted(values: dict[str, Any]) -> bool:
     try:
-        check_options("embedded", None, SolverOptions(**values))
+        check_options("local", None, SolverOptions(**values))
     except quorum.InputError:
         return False
     return True

@@ -4,8 +4,8 @@ The first one starts by attending to the previous token, whose state predicts th
 attending to the token that looks most wrong. Training finds both patterns without this help, but takes many times as
 long. The result is the same architecture with more layers, and with biases in its attention if it allows them.
 
-A trained model has large hidden states: their RMS is 7 in the embedded models and 36 in SmolLM2-135M. The new layers'
-output matrices and their updates are scaled by it; otherwise they would be too small to change the verdict.
+A trained model has large hidden states: their RMS is 36 in SmolLM2-135M. The new layers' output matrices and their
+updates are scaled by it; otherwise they would be too small to change the verdict.
 
 Shapes: H hidden size, N nodes of a tree, R rows.
 """

@@ -325,7 +325,7 @@ def _warn_if_all_failed(figures: dict[str, float], log: TrainingLog) -> None:
     if num_samples and figures["samples/failed"] == num_samples:
         log.say(
             f"warning: all {num_samples:,.0f} samples so far failed. The model must already write such solutions: "
-            "train it on some first, as in recipes/programs-ssft.yaml, or increase sampling.max_tokens."
+            "train it on some first, or increase sampling.first_step or sampling.max_tokens."
         )
 
 

@@ -1,11 +1,10 @@
 """Every shipped recipe passes a dry run on eight GPUs. test_paper_recipes.py runs those of the papers.
 
-Generated word problems stand in for the problem sets, and the embedded generator for the models.
+Generated word problems stand in for the problem sets, and a tiny model for the models.
 """
 
 import json
 import re
-import shutil
 from importlib import resources
 from pathlib import Path
 from typing import Any
@@ -14,15 +13,16 @@ import pytest
 import yaml
 
 from quorum.cli import main
+from quorum.models.model_folder import ModelCard
 from quorum.problems.arith import arith_problems
 from tests.graded_samples import write_samples
+from tests.tiny_models import save_tiny_model
 
 RECIPES = {
     file.name.removesuffix(".yaml"): file.read_text()
     for file in resources.files("quorum.recipes").iterdir()
     if file.name.endswith(".yaml")
 }
-GENERATOR = Path(str(resources.files("quorum.embedded") / "generator"))
 SETS = {"math-train": 1200, "math500-test": 2, "gsm8k-train": 400, "gsm8k-test": 2}
 SETS |= {"gsm-python-train": 96, "gsm-python-validation": 2}
 SETS |= {"words-train": 400, "words-validation": 2, "words-test": 2}
@@ -41,10 +41,8 @@ def cache(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("cache")
     for name, number in SETS.items():
         write_problems(folder / "quorum" / "problems" / f"{name}.jsonl", number)
-    shutil.copytree(GENERATOR, folder / "shallow", ignore=shutil.ignore_patterns("*.safetensors"))
-    config = json.loads((GENERATOR / "config.json").read_text())
-    changes = {"num_hidden_layers": 1, "max_position_embeddings": 4096}
-    (folder / "shallow" / "config.json").write_text(json.dumps(config | changes))
+    card = ModelCard(kind="generator")
+    save_tiny_model(folder / "shallow", card=card, num_hidden_layers=1, max_position_embeddings=4096)
     return folder
 
 

@@ -10,7 +10,6 @@ from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
 from quorum.models.options import PromptOptions
 from quorum.models.prompts import uses_chat
-from quorum.models.remote.api_keys import with_own_keys
 from quorum.pipelines.model_stages import place_model
 from quorum.pipelines.self_training.analysis import (
     analyse,
@@ -49,7 +48,7 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
     recipe = with_problem_files(recipe)
     card = None if recipe.model is None else model_card(recipe.model, "generator")
     _check_prompt(recipe, card)
-    recipe = _with_keys(with_chat(recipe, card))
+    recipe = with_chat(recipe, card)
     held_out = [HeldOut.read(path) for path in recipe.held_out_files]
     problems = ((row.id, row.problem) for row in read_problems([recipe.problems]))
     check_apart(problems, held_out, name=str(recipe.problems))
@@ -103,15 +102,6 @@ def _check_prompt(recipe: SelfTrainingRecipe, card: ModelCard | None) -> None:
                 f"sampling.{name}: the base model keeps the prompt that it was trained with. Remove this setting, or "
                 "set it in `supervised`."
             )
-
-
-def _with_keys(recipe: SelfTrainingRecipe) -> SelfTrainingRecipe:
-    """Keep the API keys of the teacher and of the writer apart."""
-    if recipe.back_translation is None:
-        return recipe
-    teacher, writer = with_own_keys(recipe.teacher, recipe.back_translation.writer)
-    section = recipe.back_translation.model_copy(update={"writer": writer})
-    return recipe.model_copy(update={"teacher": teacher, "back_translation": section})
 
 
 def with_chat(recipe: SelfTrainingRecipe, card: ModelCard | None) -> SelfTrainingRecipe:

@@ -1,6 +1,5 @@
 """`quorum train evaluator FILE --model MODEL` chooses its own settings."""
 
-from importlib import resources
 from pathlib import Path
 
 import pytest
@@ -10,7 +9,8 @@ from quorum.config import write_recipe
 from quorum.errors import InputError
 from quorum.evaluator.defaults import default_recipe
 from quorum.evaluator.training.added_layers import add_layers
-from tests.tiny_models import tiny_model
+from quorum.models.model_folder import ModelCard
+from tests.tiny_models import save_tiny_model, tiny_model
 
 FILES = [Path("samples.jsonl")]
 
@@ -37,11 +37,12 @@ def test_a_pretrained_model_trains_as_in_the_paper(model, gpu_gib, num_gpus, ove
     assert (recipe.lora is not None, recipe.optimizer.lr) == (has_adapters, 1e-4 if has_adapters else 1e-5)
 
 
-def test_added_layers_come_with_their_settings(model):
-    embedded = str(resources.files("quorum.embedded") / "generator")
-    for recipe in (default_recipe(FILES, model, ["added_layers=2"]), default_recipe(FILES, embedded)):
+def test_added_layers_come_with_their_settings(model, tmp_path):
+    card = ModelCard(kind="generator", recipe={"model": {"architecture": "llama"}})
+    from_scratch = str(save_tiny_model(tmp_path, card=card))
+    for recipe in (default_recipe(FILES, model, ["added_layers=2"]), default_recipe(FILES, from_scratch)):
         assert (recipe.added_layers, recipe.warmup.epochs, recipe.optimizer.algorithm) == (2, 4, "muon")
-    assert default_recipe(FILES, embedded, ["added_layers=0"]).optimizer.algorithm == "adamw"
+    assert default_recipe(FILES, from_scratch, ["added_layers=0"]).optimizer.algorithm == "adamw"
 
 
 def test_a_run_keeps_the_settings_that_it_began_with(model, tmp_path):

@@ -11,7 +11,7 @@ from lab.studies.words import tuning
 from quorum.api.reports import report
 from quorum.cli import main
 from quorum.config import load_recipe
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.prompts import DEFAULT_VERDICT, PROGRAM_VERDICT, VerdictPrompt
 from quorum.pipelines.sequential.chain import used_problems

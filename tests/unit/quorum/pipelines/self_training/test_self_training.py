@@ -134,7 +134,6 @@ def test_few_shot_prompts_are_the_same_in_samples_training_and_evaluation() -> N
         ({"training": {"chat": True}, "grading": "tests"}, "code"),
         ({"sampling": {"prompt": "problem"}}, "problem"),
         ({"training": {"prompt": "problem"}}, "problem"),
-        ({"model": "quorum/embedded/generator", "training": {"chat": True}}, "solution"),  # its own prompt
     ],
 )
 def test_models_learn_the_prompt_that_their_samples_are_drawn_with(fields: dict[str, Any], prompt: str) -> None:
@@ -142,6 +141,13 @@ def test_models_learn_the_prompt_that_their_samples_are_drawn_with(fields: dict[
     (_, first) = planned(recipe(rounds=1, training=training, **fields))
     assert isinstance(first.model, Stage)
     assert first.model.settings["prompt"] in {prompt, PROMPTS[prompt]}
+
+
+def test_a_model_that_was_trained_here_keeps_its_prompt(tmp_path: Path) -> None:
+    write_card(ModelCard(kind="generator", prompt=PROMPTS["solution"]), tmp_path)
+    (_, first) = planned(recipe(rounds=1, model=str(tmp_path), training={"chat": True, "run": {"max_steps": 1}}))
+    assert isinstance(first.model, Stage)
+    assert first.model.settings["prompt"] in {"solution", PROMPTS["solution"]}
 
 
 def test_the_base_model_is_measured_with_the_prompt_of_its_samples() -> None:
@@ -163,8 +169,9 @@ def test_a_chat_model_keeps_its_template(tmp_path: Path) -> None:
 
 
 def test_refuses_a_prompt_that_the_base_model_would_ignore(tmp_path: Path) -> None:
+    write_card(ModelCard(kind="generator"), tmp_path)
     with pytest.raises(InputError, match=r"sampling\.system: the base model keeps the prompt"):
-        train(recipe(model="quorum/embedded/generator", sampling={"system": "Be brief."}), tmp_path)
+        train(recipe(model=str(tmp_path), sampling={"system": "Be brief."}), tmp_path / "run")
 
 
 def test_rewards_are_calibrated_if_the_evaluator_is(tmp_path: Path) -> None:
