@@ -10,13 +10,14 @@ import sqlite3
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
 import sqlalchemy as sql
 from sqlalchemy import URL, Connection, Engine, event
+from sqlalchemy.dialects import postgresql, sqlite
 from sqlalchemy.exc import ArgumentError, NoSuchModuleError, SQLAlchemyError
 
 from quorum.errors import InputError, Unavailable
@@ -24,13 +25,17 @@ from quorum.installation import install_command
 from quorum.server.history.migrations import METADATA, migrate
 from quorum.server.settings import HistorySettings
 
-MAX_WAITING = 64  # reads and writes; further writes are dropped, further reads refused
+MAX_READS = 64  # that wait; further ones are refused
+MAX_UNWRITTEN_BYTES = 128 * 2**20  # of solves that wait for a database that is down
+UPKEEP_S = 1.0  # between two purges under load, and between two attempts to write
+IDLE_PURGE_S = 600.0
 READ_TIMEOUT_S = 5.0
 TIMEOUT_S = 5  # for a connection, a lock and a statement
 
 ID = re.compile(r"[A-Za-z0-9_-]{1,32}")
 CURSOR = re.compile(r"^([0-9a-f]{1,14})\.([A-Za-z0-9_-]{1,32})$")
 _DRIVERS = {"sqlite": "sqlite", "postgresql": "postgresql+psycopg", "postgres": "postgresql+psycopg"}
+_UNSTORABLE = re.compile("[\0\ud800-\udfff]")
 _LOG = logging.getLogger("quorum.history")
 T = TypeVar("T")
 
@@ -38,6 +43,11 @@ T = TypeVar("T")
 def now_us() -> int:
     """Microseconds since 1970, UTC."""
     return time.time_ns() // 1000
+
+
+def new_id() -> str:
+    """The ID of a solve, which is as hard to guess as an API key."""
+    return secrets.token_urlsafe(16)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +62,7 @@ class SolveRecord:
         candidates: the samples as JSON values, with text, answer and score.
     """
 
-    id: str = field(default_factory=lambda: secrets.token_urlsafe(16))  # as hard to guess as an API key
+    id: str = field(default_factory=new_id)
     owner: str = ""
     created_us: int = field(default_factory=now_us)
     question: str
@@ -91,15 +101,22 @@ class PageCursor(NamedTuple):
 class SolveHistory:
     """Stores solves without delaying any request.
 
-    One thread runs all reads and writes in order, so a solve can be read as soon as `record` returns. If the database
-    fails, writes are logged and dropped, and reads raise Unavailable.
+    One thread uses the database, and writes all solves that wait in one transaction. If the database fails, they stay
+    in memory, where `find` sees them, until it works again. Other reads then raise Unavailable.
     """
 
     def __init__(self, engine: Engine, settings: HistorySettings) -> None:
         self._engine = engine
         self._settings = settings
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="history")
-        self._room = threading.BoundedSemaphore(MAX_WAITING)
+        self._upkeep = threading.Thread(target=self._keep_up, name="history upkeep", daemon=True)
+        self._closed = threading.Event()
+        self._room = threading.BoundedSemaphore(MAX_READS)
+        self._lock = threading.Lock()  # for the next two
+        self._unwritten: dict[str, dict[str, Any]] = {}  # rows by their ID
+        self._unwritten_bytes = 0
+        self._is_failing = False
+        self._purge_at = 0.0  # by `time.monotonic`
 
     @classmethod
     def open(cls, settings: HistorySettings) -> "SolveHistory":
@@ -113,6 +130,7 @@ class SolveHistory:
         try:
             migrate(engine)
             history._purge()
+            history._upkeep.start()
         except InputError:
             history.close()
             raise
@@ -126,10 +144,22 @@ class SolveHistory:
         return history
 
     def record(self, solve: SolveRecord) -> bool:
-        """Queue a solve for writing. Returns False if the queue is full. Never blocks, never raises."""
-        if self._submit(lambda: self._write(solve)) is None:
-            _LOG.warning("solve not stored: the history is too slow", extra={"fields": {"solve": solve.id}})
-            return False
+        """Queue a solve for writing, unless its ID is stored already. Never blocks.
+
+        Returns:
+            Whether `find` will have it. False if the database has failed for so long that too many solves wait.
+        """
+        row = _as_row(solve)
+        with self._lock:
+            if solve.id in self._unwritten:
+                return True
+            if self._closed.is_set() or self._unwritten_bytes > MAX_UNWRITTEN_BYTES:
+                _LOG.error("solve not stored")
+                return False
+            if not self._unwritten:
+                self._thread.submit(self._try, self._write)
+            self._unwritten[solve.id] = row
+            self._unwritten_bytes += len(row["record"])
         return True
 
     async def find(self, solve_id: str, *, owner: str = "") -> SolveRecord | None:
@@ -138,35 +168,80 @@ class SolveHistory:
         Raises:
             Unavailable: the database failed or did not respond in time.
         """
-        return await self._read(lambda: find_solve(self._engine, solve_id, owner=owner))
+        row = self._unwritten.get(solve_id)
+        if row is not None and row["owner"] == owner:
+            return _from_row(row)
+        return await self._ask(lambda: find_solve(self._engine, solve_id, owner=owner))
 
     async def page(
         self, *, owner: str = "", limit: int = 20, before: PageCursor | None = None
     ) -> tuple[list[dict[str, Any]], PageCursor | None]:
         """A page of an owner's solves, newest first, and the cursor of the next page. Raises Unavailable."""
-        return await self._read(lambda: list_solves(self._engine, owner=owner, limit=limit, before=before))
+
+        def read() -> tuple[list[dict[str, Any]], PageCursor | None]:
+            self._try(self._catch_up)
+            return list_solves(self._engine, owner=owner, limit=limit, before=before)
+
+        return await self._ask(read)
 
     def close(self) -> None:
-        """Finish queued writes and disconnect. Blocks."""
+        """Write the solves that wait, and disconnect. Blocks."""
+        with self._lock:
+            self._closed.set()
+        if self._upkeep.is_alive():
+            self._upkeep.join()
         self._thread.shutdown(wait=True)
+        if self._unwritten:
+            self._try(self._write)
+        if self._unwritten:
+            _LOG.error("solves not stored", extra={"fields": {"num_solves": len(self._unwritten)}})
         self._engine.dispose()
 
-    def _write(self, solve: SolveRecord) -> None:
+    def _keep_up(self) -> None:
+        while not self._closed.wait(UPKEEP_S):
+            self._thread.submit(self._try, self._catch_up).result()
+
+    def _try(self, work: Callable[[], None]) -> None:
+        """Log the first of several failures in a row. The upkeep tries again."""
         try:
-            add_solve(self._engine, solve)
+            work()
+        except SQLAlchemyError as error:
+            if not self._is_failing:
+                _LOG.error("history write failed", extra={"fields": {"error": type(error).__name__}})
+            self._is_failing = True
+        else:
+            self._is_failing = False
+
+    def _catch_up(self) -> None:
+        self._write()
+        if time.monotonic() >= self._purge_at:
             self._purge()
-        except Exception as error:  # nobody looks at this thread's exceptions
-            fields = {"solve": solve.id, "error": type(error).__name__}
-            _LOG.error("solve not stored", extra={"fields": fields})
+
+    def _write(self) -> None:
+        with self._lock:
+            rows = list(self._unwritten.values())
+        if not rows:
+            return
+        _insert(self._engine, rows)
+        self._purge_at = 0.0
+        with self._lock:
+            for row in rows:
+                del self._unwritten[row["id"]]
+                self._unwritten_bytes -= len(row["record"])
+            if self._unwritten and not self._closed.is_set():  # they have arrived meanwhile
+                self._thread.submit(self._try, self._write)
 
     def _purge(self) -> None:
+        """Walks through `max_solves` entries of an index, which is too slow to do for each solve."""
         settings = self._settings
         purge(self._engine, now_us=now_us(), max_age_days=settings.max_age_days, max_solves=settings.max_solves)
+        self._purge_at = time.monotonic() + IDLE_PURGE_S
 
-    async def _read(self, work: Callable[[], T]) -> T:
-        future = self._submit(work)
-        if future is None:
+    async def _ask(self, work: Callable[[], T]) -> T:
+        if self._closed.is_set() or not self._room.acquire(blocking=False):
             raise Unavailable("The history is busy.")
+        future = self._thread.submit(work)
+        future.add_done_callback(lambda _: self._room.release())
         try:
             return await asyncio.wait_for(asyncio.wrap_future(future), READ_TIMEOUT_S)
         except TimeoutError as error:
@@ -174,18 +249,6 @@ class SolveHistory:
         except SQLAlchemyError as error:
             _LOG.error("history read failed", extra={"fields": {"error": type(error).__name__}})
             raise Unavailable("The history cannot be read right now.") from error
-
-    def _submit(self, work: Callable[[], T]) -> "Future[T] | None":
-        """Run work in the thread. Returns None if the queue is full or the history is closed."""
-        if not self._room.acquire(blocking=False):
-            return None
-        try:
-            future = self._thread.submit(work)
-        except RuntimeError:
-            self._room.release()
-            return None
-        future.add_done_callback(lambda _: self._room.release())
-        return future
 
 
 # The columns are for manual SQL queries. `record` holds the whole solve as ASCII JSON, because PostgreSQL refuses NUL
@@ -209,23 +272,32 @@ _LISTED = ("id", "question", "answer", "strategy", "confidence", "num_samples", 
 _DAY_US = 86_400_000_000
 
 
-def add_solve(engine: Engine, solve: SolveRecord) -> None:
+def _as_row(solve: SolveRecord) -> dict[str, Any]:
     result = solve.result
     parts = {"question": solve.question, "settings": solve.settings, "result": result, "candidates": solve.candidates}
-    row = {
+    return {
         "id": solve.id,
         "owner": solve.owner,
         "created_us": solve.created_us,
         "question": _storable(solve.question),
         "answer": None if result["answer"] is None else _storable(result["answer"]),
-        "strategy": result["strategy"],
+        "strategy": result["strategy"][:32],
         "confidence": result["confidence"],
         "num_samples": result["usage"]["num_samples"],
         "generator": _storable(result["models"]["generator"]),
         "record": json.dumps(parts),
     }
+
+
+def _from_row(row: Mapping[str, Any]) -> SolveRecord:
+    return SolveRecord(id=row["id"], owner=row["owner"], created_us=row["created_us"], **json.loads(row["record"]))
+
+
+def _insert(engine: Engine, rows: Sequence[Mapping[str, Any]]) -> None:
+    """Add the rows whose IDs are new."""
+    insert = sqlite.insert(SOLVES) if engine.dialect.name == "sqlite" else postgresql.insert(SOLVES)
     with engine.begin() as connection:
-        connection.execute(sql.insert(SOLVES).values(row))
+        connection.execute(insert.on_conflict_do_nothing(), rows)
 
 
 def find_solve(engine: Engine, solve_id: str, *, owner: str) -> SolveRecord | None:
@@ -235,9 +307,7 @@ def find_solve(engine: Engine, solve_id: str, *, owner: str) -> SolveRecord | No
     columns = SOLVES.c.id, SOLVES.c.owner, SOLVES.c.created_us, SOLVES.c.record
     with engine.begin() as connection:
         row = connection.execute(sql.select(*columns).where(SOLVES.c.id == solve_id, SOLVES.c.owner == owner)).first()
-    if row is None:
-        return None
-    return SolveRecord(id=row.id, owner=row.owner, created_us=row.created_us, **json.loads(row.record))
+    return None if row is None else _from_row(row._asdict())
 
 
 def list_solves(
@@ -280,7 +350,7 @@ def _older_than(solve: Sequence[Any]) -> sql.ColumnElement[bool]:
 
 def _storable(text: str) -> str:
     """Replace the characters that databases refuse: NUL and lone surrogates."""
-    return "".join("\ufffd" if c == "\0" or "\ud800" <= c <= "\udfff" else c for c in text)
+    return _UNSTORABLE.sub("\ufffd", text)
 
 
 def connect(url: str) -> Engine:

@@ -21,7 +21,7 @@ from quorum.server.clients.connection import KEEP_ALIVE, EventStream, event_byte
 from quorum.server.clients.request_context import RequestContext, context_of
 from quorum.server.defaults import Size, default_stop, request_defaults, sample_size, solve_timeout_s
 from quorum.server.errors import INTERNAL_ERROR, problem
-from quorum.server.history.store import SolveRecord
+from quorum.server.history.store import SolveRecord, new_id
 from quorum.server.middleware.body import JsonRoute
 from quorum.server.routes import (
     QUESTION_NAMES,
@@ -44,6 +44,7 @@ from quorum.server.worker.process import Events, ShuttingDown, TimeLimit, Worker
 from quorum.solving.options import DEFAULTS, NONE
 
 REMEDY = "Lower `n` or `max_tokens`, or raise `timeout_s`."
+NOT_STORED = "The history's database does not answer, so this solve was not stored and has no `id`."
 LONGEST_CHOICE_S = 1.0  # of a request's time limit, for choosing from the samples that arrived
 router = APIRouter(route_class=JsonRoute, tags=["Solve"])
 
@@ -169,7 +170,7 @@ class QuestionRun:
             *before, (_, answer) = json.loads(cached)
             for event, fields in before:
                 yield event, fields
-            yield "done", {**answer, "request_id": self.context.request_id, "cached": True}
+            yield "done", self._reply(answer, is_cached=True)
             return
         seen: list[Event] = []
         job = self.service.model_job(
@@ -202,10 +203,10 @@ class QuestionRun:
                     seen.append(found)
                 if found[0] != "done":
                     yield found
-        answer = self._record(seen[-1][1])
+        answer = self._finish(seen[-1][1])
         if not answer["degraded"]:
             self.service.cache.put(key, json.dumps([*seen[:-1], ("done", answer)]).encode())
-        yield "done", answer
+        yield "done", self._reply(answer, is_cached=False)
 
     def _hurry(self, job: Events, seen: Sequence[Event]) -> None:
         """Let the solver choose from the samples that arrived before the time limit.
@@ -223,21 +224,27 @@ class QuestionRun:
         limit = "before the server shut down." if is_ending else f"within {self._limit_s:g} seconds. {REMEDY}"
         self.service.worker.hurry(job, limit)
 
-    def _record(self, solved: dict[str, Any]) -> dict[str, Any]:
-        """Add the answer to metrics, log and history; return it with its ID."""
+    def _finish(self, solved: dict[str, Any]) -> dict[str, Any]:
+        """Add the answer to the metrics and the log; return it with an ID."""
         self._measure(solved)
-        solved = {**solved, "notes": [*solved["notes"], self._note]} if self._note else solved
         self.context.log_fields |= {**solved["timings"], **solved["usage"]}
+        notes = [*solved["notes"], self._note] if self._note else solved["notes"]
+        return {"id": new_id(), **solved, "notes": notes}
+
+    def _reply(self, answer: dict[str, Any], *, is_cached: bool) -> dict[str, Any]:
+        """Add the answer to the history. A cached one too, since the history may have deleted it meanwhile."""
+        reply = {"id": answer["id"], "request_id": self.context.request_id, "cached": is_cached, **answer}
         record = SolveRecord(
+            id=answer["id"],
             owner=self.context.caller.name,
             question=self.question,
             settings=self.settings,
-            result={name: value for name, value in solved.items() if name not in ("candidates", "reply")},
-            candidates=solved["candidates"],
+            result={name: value for name, value in answer.items() if name not in ("id", "candidates", "reply")},
+            candidates=answer["candidates"],
         )
-        if self.service.history is not None:
-            self.service.history.record(record)
-        return {"id": record.id, "request_id": self.context.request_id, "cached": False, **solved}
+        if self.service.history is not None and not self.service.history.record(record):
+            return {**reply, "id": None, "notes": [*answer["notes"], NOT_STORED]}
+        return reply
 
     def _measure(self, solved: dict[str, Any]) -> None:
         metrics, usage = self.service.metrics, solved["usage"]

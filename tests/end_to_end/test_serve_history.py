@@ -12,6 +12,7 @@ import pytest
 from tests import postgres_server
 from tests.page_server import serving
 from tests.processes import HANGS_S
+from tests.scripted_server import scripted_server
 
 BINARIES = postgres_server.find_binaries()
 TEXTS = ["1 / 2 = 0.5\n#### 0.5", r"NUL \0: \boxed{\frac{1}{2}}".replace(r"\0", "\0"), "1 + 2 = 3\n#### 3"]
@@ -113,3 +114,13 @@ def test_identical_requests_are_cached(url: str) -> None:
 def test_other_settings_are_not_cached(url: str, changed: dict[str, Any]) -> None:
     solve(url, "The same again?", seed=5)
     assert solve(url, "The same again?", **{"seed": 5, **changed})["cached"] is False
+
+
+def test_a_cached_answer_opens_after_the_history_has_dropped_it() -> None:
+    with scripted_server(history={"max_solves": 1}) as server:
+        first = solve(server.url, "First?")
+        solve(server.url, "Second?")
+        assert [one["question"] for one in get(f"{server.url}/v1/solves")["solves"]] == ["Second?"]
+        again = solve(server.url, "First?")
+        assert (again["cached"], again["id"]) == (True, first["id"])
+        assert get(f"{server.url}/v1/solves/{again['id']}")["question"] == "First?"

@@ -19,7 +19,7 @@ from quorum.server.history.store import PageCursor, SolveHistory, SolveRecord, c
 from quorum.server.settings import HistorySettings
 from tests import postgres_server
 from tests.postgres_server import PostgresServer
-from tests.processes import HANGS_S
+from tests.processes import HANGS_S, wait_until
 
 BINARIES = postgres_server.find_binaries()
 HOSTILE = "NUL \0, half a pair \ud800, 日本 \U0001f9ee '; DROP TABLE solves; -- <b> %s :x \\u0000"
@@ -76,6 +76,10 @@ def solve(question: str = "1 + 1?", answer: str | None = "2", **fields: Any) -> 
     return SolveRecord(question=question, settings={"n": 8, "seed": None}, result=result, **fields)
 
 
+def add_solve(engine: Engine, solve: SolveRecord) -> None:
+    stored._insert(engine, [stored._as_row(solve)])
+
+
 def questions(page: tuple[list[dict[str, Any]], PageCursor | None]) -> list[str]:
     return [solve["question"] for solve in page[0]]
 
@@ -100,7 +104,7 @@ def test_migrations_create_the_tables_that_the_code_uses(engine: Engine) -> None
 def test_applies_only_missing_migrations(url: str) -> None:
     engine = connect(url)
     assert migrate(engine) == 0
-    stored.add_solve(engine, solve("kept", id="a"))
+    add_solve(engine, solve("kept", id="a"))
     later = (*MIGRATIONS, ("ALTER TABLE solves ADD COLUMN note TEXT", "UPDATE solves SET note = 'old'"))
     assert migrate(engine, later) == len(MIGRATIONS)
     assert migrate(engine, later) == len(later)
@@ -141,7 +145,7 @@ def test_servers_can_migrate_at_the_same_time(url: str) -> None:
 
 def test_reads_back_what_was_written(engine: Engine) -> None:
     written = solve(HOSTILE, HOSTILE, candidates=[{"sample": 0, "generation": HOSTILE, "score": None}])
-    stored.add_solve(engine, written)
+    add_solve(engine, written)
     assert stored.find_solve(engine, written.id, owner="") == written
     (listed,), _ = stored.list_solves(engine, owner="", limit=5)
     shown = HOSTILE.replace("\0", "\ufffd").replace("\ud800", "\ufffd")
@@ -153,19 +157,19 @@ def test_reads_back_what_was_written(engine: Engine) -> None:
 
 @pytest.mark.parametrize("word", ["", "nothing", "\0", "\ud800", "' OR 1 = 1; --", "x" * 5_000])
 def test_an_invalid_id_finds_nothing(engine: Engine, word: str) -> None:
-    stored.add_solve(engine, solve())
+    add_solve(engine, solve())
     assert stored.find_solve(engine, word, owner="") is None
 
 
 def test_a_missing_answer_is_none(engine: Engine) -> None:
-    stored.add_solve(engine, solve(answer=None))
+    add_solve(engine, solve(answer=None))
     (listed,), _ = stored.list_solves(engine, owner="", limit=5)
     assert listed["answer"] is None
 
 
 def test_owners_see_only_their_own_solves(engine: Engine) -> None:
     for owner in ("ann", "bob"):
-        stored.add_solve(engine, solve(f"of {owner}", id=owner, owner=owner))
+        add_solve(engine, solve(f"of {owner}", id=owner, owner=owner))
     assert questions(stored.list_solves(engine, owner="ann", limit=5)) == ["of ann"]
     assert stored.find_solve(engine, "bob", owner="ann") is None
     assert stored.find_solve(engine, "bob", owner="bob") is not None
@@ -176,13 +180,13 @@ def test_pages_list_everything_once_during_writes(engine: Engine) -> None:
     """Ten solves, four of them of the same microsecond; a new one comes after each page."""
     times = [1, 2, 3, 3, 3, 3, 4, 5, 6, 7]
     for i, created_us in enumerate(times):
-        stored.add_solve(engine, solve(str(i), created_us=created_us))
+        add_solve(engine, solve(str(i), created_us=created_us))
     seen: list[dict[str, Any]] = []
     cursor: PageCursor | None = None
     for _ in range(10):
         page, cursor = stored.list_solves(engine, owner="", limit=3, before=cursor)
         seen += page
-        stored.add_solve(engine, solve("new"))
+        add_solve(engine, solve("new"))
         if cursor is None:
             break
         cursor = PageCursor.parse(str(cursor))
@@ -192,7 +196,7 @@ def test_pages_list_everything_once_during_writes(engine: Engine) -> None:
 
 def test_the_last_page_has_no_cursor(engine: Engine) -> None:
     for i in range(3):
-        stored.add_solve(engine, solve(created_us=i))
+        add_solve(engine, solve(created_us=i))
     assert stored.list_solves(engine, owner="", limit=3)[1] is None
     assert stored.list_solves(engine, owner="", limit=2)[1] is not None
 
@@ -201,7 +205,7 @@ def test_the_last_page_has_no_cursor(engine: Engine) -> None:
 def test_pages_use_an_index(engine: Engine) -> None:
     """Neither a sort nor a scan of the table, however far back the page is."""
     for i in range(200):
-        stored.add_solve(engine, solve(created_us=i))
+        add_solve(engine, solve(created_us=i))
     statement = (
         "SELECT id FROM solves WHERE owner = '' AND (created_us, id) < (90, 'x') "
         "ORDER BY created_us DESC, id DESC LIMIT 3"
@@ -230,7 +234,7 @@ def test_invalid_cursors(word: str) -> None:
 
 def test_deletes_the_oldest_beyond_a_number(engine: Engine) -> None:
     for i in range(6):
-        stored.add_solve(engine, solve(str(i), created_us=i, owner=str(i % 2)))
+        add_solve(engine, solve(str(i), created_us=i, owner=str(i % 2)))
     assert stored.purge(engine, now_us=10, max_age_days=None, max_solves=4) == 2
     assert stored.purge(engine, now_us=10, max_age_days=None, max_solves=4) == 0
     assert questions(stored.list_solves(engine, owner="0", limit=9)) == ["4", "2"]
@@ -240,13 +244,13 @@ def test_deletes_the_oldest_beyond_a_number(engine: Engine) -> None:
 def test_deletes_solves_beyond_an_age(engine: Engine) -> None:
     day_us = 24 * 3600 * 1_000_000
     for i in range(4):
-        stored.add_solve(engine, solve(str(i), created_us=i * day_us))
+        add_solve(engine, solve(str(i), created_us=i * day_us))
     assert stored.purge(engine, now_us=4 * day_us, max_age_days=2, max_solves=None) == 2
     assert questions(stored.list_solves(engine, owner="", limit=9)) == ["3", "2"]
 
 
 def test_deletes_nothing_without_limits(engine: Engine) -> None:
-    stored.add_solve(engine, solve(created_us=0))
+    add_solve(engine, solve(created_us=0))
     assert stored.purge(engine, now_us=2**60, max_age_days=None, max_solves=None) == 0
 
 
@@ -285,20 +289,49 @@ def test_closing_writes_the_queue(url: str) -> None:
     assert len(run(url, lambda history: history.page(limit=50))[0]) == 20
 
 
-def test_a_full_queue_drops_solves(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("quorum.server.history.store.MAX_WAITING", 2)
+def test_a_burst_waits_for_a_locked_database_and_can_be_read_meanwhile(tmp_path: Path) -> None:
+    url, burst = f"sqlite:///{tmp_path / 'solves.sqlite'}", [solve(str(i), candidates=[]) for i in range(500)]
+    other = connect(url)
 
     async def work(history: SolveHistory) -> None:
-        held = history._engine.connect()
-        held.begin()
-        assert [history.record(solve()) for _ in range(4)] == [True, True, False, False]
-        with pytest.raises(Unavailable, match="busy"):
-            await history.page()
-        held.close()
+        with other.begin():
+            assert all(history.record(one) for one in burst)
+            assert [await history.find(one.id) for one in burst] == burst
 
-    history = SolveHistory.open(HistorySettings(url=f"sqlite:///{tmp_path / 'solves.sqlite'}"))
-    asyncio.run(work(history))
-    history.close()
+    run(url, work)
+    assert len(stored.list_solves(other, owner="", limit=1000)[0]) == 500
+    other.dispose()
+
+
+def test_solves_are_written_once_the_database_works_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(stored, "UPKEEP_S", 0.01)
+    monkeypatch.setattr(stored, "MAX_UNWRITTEN_BYTES", 10_000)
+    url = f"sqlite:///{tmp_path / 'solves.sqlite'}"
+    other, kept = connect(url), solve("x" * 10_000, candidates=[])
+
+    async def work(history: SolveHistory) -> None:
+        with other.begin() as connection:
+            connection.execute(text("ALTER TABLE solves RENAME TO away"))
+        assert [history.record(kept), history.record(solve("one too many"))] == [True, False]
+        with pytest.raises(Unavailable):
+            await history.page()
+        with other.begin() as connection:
+            connection.execute(text("ALTER TABLE away RENAME TO solves"))
+        wait_until(lambda: stored.find_solve(other, kept.id, owner="") == kept)
+
+    run(url, work)
+    other.dispose()
+
+
+def test_a_solve_that_is_recorded_again_is_stored_once(url: str) -> None:
+    async def work(history: SolveHistory) -> list[str]:
+        for _ in range(2):
+            assert history.record(solve(id="a"))
+            assert history.record(solve(id="a"))
+            listed = questions(await history.page())
+        return listed
+
+    assert run(url, work) == ["1 + 1?"]
 
 
 def test_a_slow_database_does_not_block_the_event_loop(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -331,13 +364,13 @@ def test_recovers_after_the_database_restarts(postgres: PostgresServer) -> None:
         await history.page()
         postgres.stop()
         try:
-            assert history.record(solve("lost"))
+            assert history.record(solve("meanwhile"))
             with pytest.raises(Unavailable):
                 await history.page()
         finally:
             postgres.start()
         history.record(solve("after"))
-        assert questions(await history.page(limit=2)) == ["after", "before"]
+        assert questions(await history.page(limit=3)) == ["after", "meanwhile", "before"]
 
     run(postgres.url, work)
 
