@@ -27,9 +27,9 @@ from quorum.server.metrics import ServerMetrics
 from quorum.server.settings import ServeSettings
 from quorum.server.worker import Event
 from quorum.server.worker.process import Events, ShuttingDown, TimeLimit, WorkerLost, WorkerProcess, next_event
-from quorum.server.worker.rescue import arrived_samples, last_stage
+from quorum.server.worker.rescue import arrived_samples
 from quorum.solving.defaults import TIMEOUT_S, Defaults, summary
-from quorum.solving.options import SolverOptions
+from quorum.solving.options import NONE, SolverOptions
 
 VOTE_S = 3.0  # after the time limit, to choose without the scores
 MAX_TOOL_TURNS = 10_000
@@ -83,6 +83,8 @@ class Service:
     def first_lines(self) -> list[str]:
         """What is on once the models have loaded, and what the operator could turn on."""
         model, names = self.worker.sampling, self.worker.models
+        if names["generator"] == NONE:
+            return [f"Only reranking, with the evaluator {names['evaluator'] or NONE}."]
         defaults = Defaults(
             n=self.default_n, stop=model["stop"], recalculate=model["recalculate"], can_race=model["can_race"]
         )
@@ -140,7 +142,6 @@ class Service:
             raise WorkerLost
         now, models = time.monotonic(), {role: self.worker.models[role] for role in ("generator", "evaluator")}
         fields = fields | {"samples": samples, "models": models, "is_chat": bool(chat), "took_s": now - context.started}
-        fields["stage"] = last_stage(seen)
         deadline = now + TEXT_TIMEOUT_S
         return await _result(_job(self.text_admission, self.text_worker, "vote", fields, deadline), deadline)
 

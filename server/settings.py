@@ -19,6 +19,7 @@ from quorum.reranking.selector import selector_name
 from quorum.reranking.stopping import LIVE_RULES, parse_rule
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 from quorum.solving.options import NONE, OPTIONS
+from quorum.terminal import say
 
 PREFIX = "QUORUM_SERVE_"
 MAX_TIMEOUT_S = 86_400
@@ -62,14 +63,16 @@ class ServeSettings(Section):
         le=65535,
         description="0 picks a free port. If a model server on this machine has 8000, the default is 8001.",
     )
-    generator: str = Field("embedded", description="The model that writes solutions.")
+    generator: str | None = Field(
+        None, description="The model that writes solutions. `none`: only score and rerank; null: `local` if downloaded."
+    )
     evaluator: str | None = Field(None, description="`none`: majority vote; null: the generator's default evaluator.")
     device: str | None = Field(None, description="For in-process models; null: a CUDA GPU if there is one.")
     sampling: GeneratorOptions = Field(
         GeneratorOptions(), description="Prompt and sampling, as in `quorum solve`. Requests may override some of it."
     )
     run_code: bool = Field(False, description="Give each sample a Python interpreter in a sandbox.")
-    method: str | None = Field(None, description="`cascade`, `aggregate` or `refine`; null: independent samples.")
+    method: str | None = Field(None, description="`aggregate` or `refine`; null: independent samples.")
     rounds: int | None = Field(None, ge=1, description="Most rounds of `method`, including the first; null: 3.")
     policy: Policy = Field(
         Policy(), description="Which answers are equal, such as `{percent: fraction}`; see `quorum report`."
@@ -138,6 +141,7 @@ def _setting(option: str) -> str:
 
 
 SETTINGS = {option: _setting(option) for option in ("generator", "evaluator", *OPTIONS)}
+_RETIRED = {"generator": "embedded", "evaluator": "embedded", "method": "cascade"}
 _PLAN_HEADING = re.compile(r"# The plan .*, from `quorum plan`")
 
 
@@ -158,6 +162,8 @@ def load_settings(path: Path | None, environment: Mapping[str, str], overrides: 
         if name.startswith(PREFIX)
     ]
     settings = load_recipe(ServeSettings, path, [*variables, *overrides])
+    if path is not None:
+        settings = _without_retired(settings, path, [*variables, *overrides])
     if settings.host not in LOOPBACK and not settings.keys and not settings.open_to_all:
         raise InputError(
             f"other machines can reach {settings.host}, and there are no API keys. Add one with "
@@ -175,6 +181,15 @@ def load_settings(path: Path | None, environment: Mapping[str, str], overrides: 
         settings = settings.model_copy(update={"default_stop": NONE})
     is_from_file = not any(override.startswith("evaluator=") for override in (*variables, *overrides))
     return settings.model_copy(update=_resolved(settings, path if is_from_file else None))
+
+
+def _without_retired(settings: ServeSettings, path: Path, overrides: Sequence[str]) -> ServeSettings:
+    """A stored file may name what Quorum no longer has. The default then takes its place."""
+    overridden = {override.partition("=")[0] for override in overrides}
+    names = [name for name, value in _RETIRED.items() if name not in overridden and getattr(settings, name) == value]
+    for name in names:
+        say(f"{path}: ignoring `{name}: {_RETIRED[name]}`, which Quorum no longer has. Remove that line.")
+    return settings.model_copy(update=dict.fromkeys(names))
 
 
 def _is_plan(path: Path) -> bool:

@@ -12,12 +12,14 @@ from pydantic import BaseModel
 from pydantic_core import to_jsonable_python
 
 from quorum.errors import InputError, explained_imports
-from quorum.loading.by_name import download, model_folder
+from quorum.installation import local_model_command
+from quorum.loading.by_name import download, has_local, model_folder
+from quorum.loading.local import LOCAL
 from quorum.loading.solving import check_options
 from quorum.models import Evaluator
-from quorum.models.remote.api_keys import with_own_keys
 from quorum.server.settings import ServeSettings, load_settings
-from quorum.solving.options import SolverOptions
+from quorum.solving.options import NONE, SolverOptions
+from quorum.terminal import say
 
 _LOCAL_PORT = re.compile(r"(?://|@)(?:127\.0\.0\.1|0\.0\.0\.0|localhost|\[::1?\]):(\d+)")
 
@@ -66,10 +68,10 @@ def run_server(settings: ServeSettings, own_evaluator: Evaluator | None = None) 
 
     if multiprocessing.current_process().name == PROCESS_NAME:  # it imports the main script
         raise InputError('call `quorum.serve` under `if __name__ == "__main__":`.')
-    generator, name = with_own_keys(settings.generator, settings.evaluator)
-    assert generator is not None
-    evaluator = name if own_evaluator is None else own_evaluator
-    model_folder(generator, "generator")  # fail before the server starts
+    generator = settings.generator or _default_generator()
+    evaluator = settings.evaluator if own_evaluator is None else own_evaluator
+    if generator != NONE:
+        model_folder(generator, "generator")  # fail before the server starts
     options = SolverOptions.from_dict(settings.solver_options())
     check_options(generator, evaluator, options)
     models = NamedModels(generator, evaluator, options)
@@ -80,6 +82,15 @@ def run_server(settings: ServeSettings, own_evaluator: Evaluator | None = None) 
     settings = settings.model_copy(update={"port": _port(settings)})
     history = SolveHistory.open(settings.history) if settings.history.enabled else None
     app.serve(app.create_app(settings, models, preload=models.modules, history=history), settings)
+
+
+def _default_generator() -> str:
+    """`local` if it is there. A server that may only be meant to rerank downloads nothing unasked."""
+    if has_local():
+        return LOCAL
+    command = local_model_command("serve")
+    say(f"No generator is named. To solve questions with a small open model (6.2 GB, downloaded once), run: {command}")
+    return NONE
 
 
 def _port(settings: ServeSettings) -> int:

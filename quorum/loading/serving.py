@@ -5,16 +5,16 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from quorum.errors import explained_imports
-from quorum.loading.by_name import EMBEDDED, asked_model, asks_generator, uses_http
-from quorum.loading.solving import load_models, named_evaluator
+from quorum.loading.by_name import asks_generator, uses_http
+from quorum.loading.solving import NoGenerator, load_models, named_evaluator
 from quorum.models import Evaluator
 from quorum.server.worker import Models
-from quorum.solving.options import SolverOptions
+from quorum.solving.options import NONE, SolverOptions
 
 
 @dataclass(frozen=True)
 class NamedModels:
-    """Loads the models of a `quorum.Solver` with the same arguments."""
+    """Loads the models of a `quorum.Solver` with the same arguments. The generator may be `none`."""
 
     generator: str
     evaluator: str | Evaluator | None
@@ -26,7 +26,8 @@ class NamedModels:
 
     @explained_imports()
     def __call__(self) -> Models:
-        loaded = load_models(self.generator, self.evaluator, self.options, command="serve")
+        generator = NoGenerator() if self.generator == NONE else self.generator
+        loaded = load_models(generator, self.evaluator, self.options, command="serve")
         sampler, evaluator, name = loaded.generator, loaded.evaluator, self.named_evaluator
         return Models(
             sampler=sampler,
@@ -47,11 +48,11 @@ class NamedModels:
         """Modules that are slow to import, for the process that workers are forked from."""
         modules = {"quorum.loading.serving"}
         for name in filter(None, (self.generator, self.named_evaluator)):
+            if name == NONE:
+                continue
             if asks_generator(name):
                 modules.add("quorum.evaluator.generative.methods")
-            if asked_model(name) == EMBEDDED:
-                modules.add("quorum.embedded.engines")
-            elif uses_http(name):
+            if uses_http(name):
                 modules |= {"quorum.models.openai_engine", "quorum.evaluator.generative.reply_evaluator"}
             else:
                 modules |= {"quorum.models.transformers_engine", "quorum.evaluator.scoring"}

@@ -297,8 +297,8 @@ async def solve(request: Request, body: SolveRequest) -> Response:
     With `stream`, the response is a stream of server-sent events: `candidate` for each sample, `vote` once all are
     there, `score` for each scored sample, and `done` with the full answer (or `error` with a problem document). A
     stopping rule adds `running` for the samples that start, `standing` with the lead in a race, and `cancelled` for
-    each sample that does not count. `round` begins each later round of the server's `method`, and `stage` the
-    programs and the words of its cascade. Closing the connection cancels the work.
+    each sample that does not count. `round` begins each later round of the server's `method`.
+    Closing the connection cancels the work.
     """
     await service_of(request).first_load(request, body.timeout_s)
     run = QuestionRun(service_of(request), context_of(request), body)

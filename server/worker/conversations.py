@@ -34,7 +34,6 @@ _NAMES_FORMAT = re.compile(
     r"|(?:one|single|last) (?:word|sentence|line)|(?:answer|end|finish) with|final answer|nothing else)\b",
     re.IGNORECASE,
 )
-_EMBEDDED_IGNORES = "The embedded generator ignores `stop`, `min_p` and `presence_penalty`."
 
 
 def with_chat(
@@ -56,8 +55,6 @@ def with_chat(
     options = replace(options, notes=(*chat.get("notes", ()), *options.notes))
     if messages and options.max_risk is not None:
         raise TaskRefused("`max_risk` is calibrated for final answers, not for `tools` or `response_format`.")
-    if generator.name == "embedded" and any(map(asked.get, ("stop", "min_p", "presence_penalty"))):
-        options = replace(options, notes=(_EMBEDDED_IGNORES, *options.notes))
     prompt = replace(options.prompt, earlier=tuple((role, text) for role, text in chat["earlier"]))
     if messages or chat["is_direct"]:
         prompt = replace(prompt, chat=PLACEHOLDER, examples=())

@@ -22,18 +22,11 @@ def arrived_samples(events: Sequence[Event]) -> list[dict[str, Any]]:
     """The fields of the `candidate` events that count."""
     samples: dict[int, dict[str, Any]] = {}
     for event, fields in events:
-        if event == "stage":
-            samples.clear()
-        elif event == "candidate" and fields["finish_reason"] != "error":
+        if event == "candidate" and fields["finish_reason"] != "error":
             samples[fields["sample"]] = fields
         elif event == "cancelled":
             samples.pop(fields["sample"], None)
     return list(samples.values())
-
-
-def last_stage(events: Sequence[Event]) -> str | None:
-    """The stage that those samples belong to; None if the method has no stages."""
-    return next((fields["stage"] for event, fields in reversed(events) if event == "stage"), None)
 
 
 def vote(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
@@ -52,7 +45,6 @@ def vote(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
         usage=Usage(len(drawn), 0, sum(c.num_tokens or 0 for c in drawn), 0, is_estimated=True),
         timings=Timings(fields["took_s"], 0.0, 0.0),
         models=fields["models"],
-        stage=fields["stage"],
     )
     by_index = {one["sample"]: {k: v for k, v in one.items() if k not in _OF_EVENT} for one in fields["samples"]}
     candidates = [{**by_index[c.sample], "score": None} for c in choice.candidates]

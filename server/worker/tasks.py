@@ -26,9 +26,8 @@ from quorum.solving.events import (
     SampleScored,
     SamplesStarted,
     Solved,
-    StageStarted,
 )
-from quorum.solving.options import SolverOptions
+from quorum.solving.options import NONE, SolverOptions
 from quorum.solving.result import cluster_dict
 from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Candidate, Problem
@@ -37,6 +36,8 @@ from quorum.types import Candidate, Problem
 def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     """Sample, score and choose: the events are those of a stream of `/v1/solve`."""
     assert models.sampler is not None
+    if models.sampler.name == NONE:
+        raise TaskRefused("This server has no generator, so it only reranks. Start it with `--generator local`.")
     asked = SolverOptions.from_dict(fields)
     if asked.temperature == 0 and asked.n != 1:  # the request's temperature is checked, but not the default one
         raise TaskRefused("At temperature 0 all samples are the same. Set `n` to 1, or raise the temperature.")
@@ -64,9 +65,6 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
                 live.flush()
                 if isinstance(event, SampleDrawn):
                     failures.append(event.error)
-                elif isinstance(event, StageStarted):
-                    failures.clear()
-                    numbers.clear()
                 name, shown = _as_json(event, question, numbers, options.policy)
                 if chat and isinstance(event, Solved):
                     shown["reply"] = reply_fields(event.reply)
@@ -107,8 +105,6 @@ def _as_json(event: SolverEvent, question: str, numbers: dict[str, int], policy:
             return "running", {"samples": list(samples)}
         case RoundStarted():
             return "round", asdict(event)
-        case StageStarted():
-            return "stage", asdict(event)
         case RaceStanding():
             return "standing", asdict(event)
         case SampleCancelled():

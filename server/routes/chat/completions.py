@@ -82,10 +82,7 @@ class SampledCompletion:
     ) -> None:
         if reason := body.why_no_vote():
             raise HTTPException(422, reason)
-        question = body.as_solve_request(
-            is_greedy=is_direct or service.worker.sampling["temperature"] == 0,
-            keeps_seed=service.worker.models.get("generator") == "embedded",  # so that examples keep their answers
-        )
+        question = body.as_solve_request(is_greedy=is_direct or service.worker.sampling["temperature"] == 0)
         chat: dict[str, Any] = {
             "earlier": body.earlier,
             "options": body.generator_options(),

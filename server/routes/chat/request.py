@@ -228,7 +228,7 @@ class ChatRequest(VoteOptions):
         """The body for the model server, when the request passes through."""
         return self.model_dump(exclude=set(VOTE_OPTIONS), exclude_unset=True)
 
-    def as_solve_request(self, *, is_greedy: bool = False, keeps_seed: bool = False) -> SolveRequest:
+    def as_solve_request(self, *, is_greedy: bool = False) -> SolveRequest:
         """The same question for `/v1/solve`.
 
         `n` = 1 means the server's default, because many clients always send it. A temperature or `top_p` of 0 asks for
@@ -238,10 +238,9 @@ class ChatRequest(VoteOptions):
 
         Args:
             is_greedy: draw one greedy sample for a repeatable answer.
-            keeps_seed: use the server's seed instead of a fresh one.
         """
         repeats = 0 in (self.temperature, self.top_p)
-        own_seed = None if repeats or keeps_seed else secrets.randbelow(MAX_SEED)
+        own_seed = None if repeats else secrets.randbelow(MAX_SEED)
         given: dict[str, Any] = {
             "n": None if self.n == 1 else self.n,
             "temperature": max(0.01, self.temperature) if self.temperature else None,

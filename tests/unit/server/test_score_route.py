@@ -2,9 +2,6 @@
 
 import pytest
 
-from quorum.embedded.engines import EmbeddedEvaluators
-from quorum.loading.by_name import load_evaluator
-from quorum.problems.arith import arith_problems
 from quorum.server.routes.candidates import _split
 
 QUESTION, SOLUTION = "What is 3 + 4?", "3 + 4 = 7\n#### 7"
@@ -40,15 +37,3 @@ def test_finds_question_and_solution(name: str, instruction: str, has_prompt: bo
 
 def test_the_tokenizer_may_put_a_token_before_the_prompt() -> None:
     assert _split(f"<s>Q: {QUESTION}{SOLUTION}</s>", f"Q: {QUESTION}") == (f"Q: {QUESTION}", SOLUTION)
-
-
-def test_right_and_wrong_solutions_differ() -> None:
-    evaluator = load_evaluator("embedded", calibrated=False)
-    assert isinstance(evaluator, EmbeddedEvaluators)
-    (row,) = arith_problems("test", limit=1, style="fine")  # the evaluator judges only its generator's style
-    prompt, solution = TEMPLATES["ChatML"].format(row.problem), str(row.solution)
-    pairs = [_split(f"{prompt}{text}<|im_end|>", prompt) for text in (solution, f"{solution}1")]
-    (right,), (wrong,) = (evaluator.score(problem, [solution]) for problem, solution in pairs)
-    assert right is not None
-    assert wrong is not None
-    assert right > 10 * wrong

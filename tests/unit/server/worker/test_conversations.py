@@ -28,11 +28,6 @@ def test_there_is_one_system_message():
     assert messages == ({"role": "system", "content": "Ours.\n\nTheirs."}, user)
 
 
-def test_says_what_the_embedded_generator_ignores():
-    assert "ignores `stop`" in joined("embedded", options={"stop": ["x"]}).notes[0]
-    assert not joined("embedded", options={"presence_penalty": 0.0}).notes
-
-
 @pytest.mark.parametrize("question", ["What is 17 times 23?", "How many divisors has 196?", "Find $x$ if $x^2=4$."])
 def test_only_a_bare_math_question_gets_the_request_for_a_box(question):
     assert is_bare_math(question, (("system", "You are a helpful assistant."),))
