@@ -23,6 +23,7 @@ MIGRATIONS: tuple[Step, ...] = (
         "CREATE INDEX solves_by_age ON solves (created_us, id)",
     ),
     ("ALTER TABLE solves ADD COLUMN generator TEXT",),  # NULL in earlier rows, whose `record` has it
+    ("ALTER TABLE solves ADD COLUMN doubts TEXT",),  # NULL in earlier rows, whose doubts are found when they are read
 )
 
 METADATA = sql.MetaData()  # of all tables

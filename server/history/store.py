@@ -22,6 +22,7 @@ from sqlalchemy.exc import ArgumentError, NoSuchModuleError, SQLAlchemyError
 
 from quorum.errors import InputError, Unavailable
 from quorum.installation import install_command
+from quorum.server.doubts import doubts
 from quorum.server.history.migrations import METADATA, migrate
 from quorum.server.settings import HistorySettings
 
@@ -265,6 +266,7 @@ SOLVES = sql.Table(
     sql.Column("confidence", sql.Double),
     sql.Column("num_samples", sql.Integer, nullable=False),
     sql.Column("generator", sql.Text),
+    sql.Column("doubts", sql.Text),  # a JSON list
     sql.Column("record", sql.Text, nullable=False),
 )
 _NEWEST_FIRST = SOLVES.c.created_us.desc(), SOLVES.c.id.desc()
@@ -285,12 +287,27 @@ def _as_row(solve: SolveRecord) -> dict[str, Any]:
         "confidence": result["confidence"],
         "num_samples": result["usage"]["num_samples"],
         "generator": _storable(result["models"]["generator"]),
+        "doubts": json.dumps(result.get("doubts", [])),
         "record": json.dumps(parts),
     }
 
 
 def _from_row(row: Mapping[str, Any]) -> SolveRecord:
-    return SolveRecord(id=row["id"], owner=row["owner"], created_us=row["created_us"], **json.loads(row["record"]))
+    parts = json.loads(row["record"])
+    if row["doubts"] is None:
+        parts["result"]["doubts"] = _doubts_of(row)
+    return SolveRecord(id=row["id"], owner=row["owner"], created_us=row["created_us"], **parts)
+
+
+def _doubts_of(row: Mapping[str, Any]) -> list[str]:
+    """Those that were stored, or else those of its record."""
+    if row["doubts"] is not None:
+        return list(json.loads(row["doubts"]))
+    parts = json.loads(row["record"])
+    try:
+        return doubts(parts["result"], parts["question"])
+    except KeyError:  # it was stored before results had all of today's fields
+        return []
 
 
 def _insert(engine: Engine, rows: Sequence[Mapping[str, Any]]) -> None:
@@ -304,7 +321,7 @@ def find_solve(engine: Engine, solve_id: str, *, owner: str) -> SolveRecord | No
     """The solve with this ID; None if there is none or it belongs to another owner."""
     if ID.fullmatch(solve_id) is None:  # PostgreSQL raises an error for a NUL
         return None
-    columns = SOLVES.c.id, SOLVES.c.owner, SOLVES.c.created_us, SOLVES.c.record
+    columns = SOLVES.c.id, SOLVES.c.owner, SOLVES.c.created_us, SOLVES.c.doubts, SOLVES.c.record
     with engine.begin() as connection:
         row = connection.execute(sql.select(*columns).where(SOLVES.c.id == solve_id, SOLVES.c.owner == owner)).first()
     return None if row is None else _from_row(row._asdict())
@@ -317,15 +334,19 @@ def list_solves(
 
     Pages are found through the index, so page 100 is as fast as page 1. New solves do not shift the pages.
     """
-    columns = (SOLVES.c[name] for name in ("created_us", *_LISTED))  # without `record`, which may be large
-    query = sql.select(*columns).where(SOLVES.c.owner == owner).order_by(*_NEWEST_FIRST).limit(limit + 1)
+    columns = (SOLVES.c[name] for name in ("created_us", "doubts", *_LISTED))
+    record = sql.case((SOLVES.c.doubts.is_(None), SOLVES.c.record)).label("record")  # it may be large
+    query = sql.select(*columns, record).where(SOLVES.c.owner == owner).order_by(*_NEWEST_FIRST).limit(limit + 1)
     if before is not None:
         query = query.where(_older_than(before))
     with engine.begin() as connection:
-        rows = connection.execute(query).all()
+        rows = [row._asdict() for row in connection.execute(query)]
     page = rows[:limit]
-    solves = [{"created": row.created_us / 1e6, **{name: row._mapping[name] for name in _LISTED}} for row in page]
-    return solves, PageCursor(page[-1].created_us, page[-1].id) if len(rows) > limit else None
+    solves = [
+        {"created": row["created_us"] / 1e6, **{name: row[name] for name in _LISTED}, "doubts": _doubts_of(row)}
+        for row in page
+    ]
+    return solves, PageCursor(page[-1]["created_us"], page[-1]["id"]) if len(rows) > limit else None
 
 
 def purge(engine: Engine, *, now_us: int, max_age_days: float | None, max_solves: int | None) -> int:

@@ -14,8 +14,9 @@ from starlette.staticfiles import StaticFiles
 
 from quorum.errors import Unavailable
 from quorum.generator.methods import MAX_ROUNDS
+from quorum.reranking.display.names import meaning
 from quorum.reranking.selector import SELECTORS
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES
+from quorum.reranking.strategies import ALIASES, DEFAULT_K, DEFAULT_TOP_N, STRATEGIES
 from quorum.server.clients.request_context import context_of
 from quorum.server.defaults import default_stop
 from quorum.server.errors import retry_later
@@ -59,10 +60,11 @@ PAGE = PageFiles(directory=str(_FOLDER))
 @router.get("/", include_in_schema=False)
 async def index(request: Request) -> Response:
     """The page, with all strategies in its menu and the server's defaults."""
-    options = "\n".join(f"<option>{escape(name)}</option>" for name in (*STRATEGIES, *SELECTORS))
+    names = (*STRATEGIES, *SELECTORS)
+    options = "\n".join(f'<option value="{escape(name)}">{escape(_in_words(name))}</option>' for name in names)
     text = (_FOLDER / "index.html").read_text(encoding="utf-8").replace("<!-- strategies -->", options)
     service = service_of(request)
-    text = text.replace("{default_n}", str(service.default_n))
+    text = text.replace("{default_n}", str(service.default_n)).replace("{max_question}", str(MAX_QUESTION))
     for name in ("default_k", "default_top_n", "default_seed"):
         text = text.replace(f"{{{name}}}", str(getattr(service.settings, name)))
     if service.worker.models or service.settings.default_stop is not None:
@@ -70,6 +72,14 @@ async def index(request: Request) -> Response:
     else:  # the models decide it, and are still loading
         text = text.replace(" ({default_stop})", "")
     return HTMLResponse(text, headers={"content-security-policy": _POLICY, "cache-control": "no-cache"})
+
+
+def _in_words(name: str) -> str:
+    """The field's usual name of a strategy, or else what it does."""
+    usual = {strategy: alias for alias, strategy in ALIASES.items()}
+    if name in usual and usual[name] not in meaning(name, 0):
+        return f"{usual[name]}: {meaning(name, 0)}"
+    return meaning(name, 0)
 
 
 @router.get("/v1/solves", tags=["History"], summary="List solved questions", responses=responses(404, 422))

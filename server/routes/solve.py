@@ -292,6 +292,7 @@ async def solve(request: Request, body: SolveRequest) -> Response:
     - `answer` is null if `abstained` is true; `reason` says why.
     - `confidence` is a probability only if `confidence_kind` is `calibrated`.
     - `clusters` groups the samples by equivalent answers, largest first.
+    - `doubts` lists reasons not to rely on the answer, such as little support or a false calculation.
     - `degraded` means that something failed and the answer was chosen without it; see `notes`.
 
     With `stream`, the response is a stream of server-sent events: `candidate` for each sample, `vote` once all are

@@ -12,6 +12,7 @@ from quorum.answers.comparing.keys import canonical
 from quorum.answers.extract import find_boxes
 from quorum.answers.finding.statements import find_markers
 from quorum.answers.policy import Policy
+from quorum.arithmetic.claims import claims
 from quorum.reranking.candidates import tie_order
 from quorum.reranking.clusters import Cluster, build_clusters
 from quorum.reranking.display.names import meaning, stem
@@ -54,7 +55,7 @@ def explain(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     strategies = _strategies(candidates, clusters, fields, formulas)
     for text in fields["texts"]:
         models.job.check()
-        segments = highlight_answer(text["generation"], text["answer"], formulas)
+        segments = highlight_answer(text["generation"], text["answer"], formulas, question=fields["question"])
         texts.append({"sample": text["sample"], "segments": segments})
     result = {"question": question, "clusters": groups, "strategies": strategies, "texts": texts}
     yield "done", {**result, "formulas": formulas.entries}
@@ -118,9 +119,9 @@ def _strategies(
     return rows
 
 
-def highlight_answer(text: str, answer: str | None, formulas: Formulas) -> Marked:
+def highlight_answer(text: str, answer: str | None, formulas: Formulas, *, question: str = "") -> Marked:
     """Split a solution into segments, and mark its answer and its calculations."""
-    return marked_segments(text, formulas, answer=answer_span(text, answer))
+    return marked_segments(text, formulas, answer=answer_span(text, answer), marks=claims(text, question))
 
 
 def answer_span(text: str, answer: str | None) -> tuple[int, int] | None:

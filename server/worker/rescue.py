@@ -8,6 +8,7 @@ from quorum.programs.solutions import with_values
 from quorum.reranking.candidates import candidate_set, tie_order
 from quorum.reranking.choose import choose_answer
 from quorum.reranking.options import SelectorOptions, make_selector
+from quorum.server.doubts import doubts
 from quorum.server.worker.conversations import reply_fields
 from quorum.server.worker.jobs import Event, JobModels
 from quorum.solving.options import SolverOptions
@@ -49,7 +50,8 @@ def vote(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     by_index = {one["sample"]: {k: v for k, v in one.items() if k not in _OF_EVENT} for one in fields["samples"]}
     candidates = [{**by_index[c.sample], "score": None} for c in choice.candidates]
     reply = {"reply": _reply(choice.given or choice.fallback)} if fields["is_chat"] else {}
-    yield "done", {**solved.as_dict(), "description": solved.description, "candidates": candidates, **reply}
+    result = {**solved.as_dict(), "description": solved.description}
+    yield "done", {**result, "doubts": doubts(result, question), "candidates": candidates, **reply}
 
 
 def _candidate(sample: dict[str, Any]) -> Candidate:

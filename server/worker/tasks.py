@@ -13,6 +13,7 @@ from quorum.models import SamplingParams
 from quorum.models.remote.errors import SERVER_FAILED
 from quorum.reranking.recalculation import correction_fields
 from quorum.samples.rank_scores import logit_field
+from quorum.server.doubts import doubts
 from quorum.server.worker.conversations import reply_fields, with_chat
 from quorum.server.worker.jobs import Event, JobModels, TaskRefused, finite, refusing
 from quorum.server.worker.live_text import LiveText
@@ -115,6 +116,7 @@ def _as_json(event: SolverEvent, question: str, numbers: dict[str, int], policy:
             return "score", {"sample": sample, "score": finite(number), **logit_field(number)}
         case Solved(solution):
             fields = {**solution.as_dict(), "description": solution.description}
+            fields["doubts"] = doubts(fields, question)
             return "done", {**fields, "candidates": [_candidate(candidate) for candidate in solution.candidates]}
 
 

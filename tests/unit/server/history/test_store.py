@@ -151,7 +151,7 @@ def test_reads_back_what_was_written(engine: Engine) -> None:
     shown = HOSTILE.replace("\0", "\ufffd").replace("\ud800", "\ufffd")
     assert listed == {
         "id": written.id, "created": written.created_us / 1e6, "question": shown, "answer": shown, "strategy": "w.rr",
-        "confidence": 0.5, "num_samples": 8, "generator": "embedded",
+        "confidence": 0.5, "num_samples": 8, "generator": "embedded", "doubts": [],
     }  # fmt: skip
 
 
