@@ -17,7 +17,7 @@ from quorum.models.options import GeneratorOptions
 from quorum.reranking.scoring_rules import ScoringName
 from quorum.reranking.selector import selector_name
 from quorum.reranking.stopping import LIVE_RULES, parse_rule
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
+from quorum.reranking.strategies import BEST_OF_N, DEFAULT_K, DEFAULT_TOP_N, RERANKER
 from quorum.solving.options import NONE, OPTIONS
 from quorum.terminal import say
 
@@ -177,8 +177,8 @@ def load_settings(path: Path | None, environment: Mapping[str, str], overrides: 
         raise InputError("default_stop needs independent samples. Remove it, or `method`.")
     if len({key.name for key in settings.keys}) < len(settings.keys):
         raise InputError("keys: two API keys have the same name. Rename one.")
-    if settings.default_stop is None and path is not None and _is_plan(path):
-        settings = settings.model_copy(update={"default_stop": NONE})
+    if path is not None and _is_plan(path):
+        settings = _as_planned(settings, [*variables, *overrides])
     is_from_file = not any(override.startswith("evaluator=") for override in (*variables, *overrides))
     return settings.model_copy(update=_resolved(settings, path if is_from_file else None))
 
@@ -193,8 +193,17 @@ def _without_retired(settings: ServeSettings, path: Path, overrides: Sequence[st
 
 
 def _is_plan(path: Path) -> bool:
-    """Whether `quorum plan` wrote a file. Up to version 0.6, a plan that draws all samples named no stopping rule."""
+    """Whether `quorum plan` wrote a file."""
     return path.is_file() and _PLAN_HEADING.match(path.read_text(encoding="utf-8-sig")) is not None
+
+
+def _as_planned(settings: ServeSettings, overrides: Sequence[str]) -> ServeSettings:
+    """A stored plan may name no stopping rule where it draws all samples, and call its reranker's choice `rr.all`."""
+    meant = {"default_stop": settings.default_stop or NONE}
+    is_from_file = not any(override.startswith("default_strategy=") for override in overrides)
+    if is_from_file and (settings.evaluator, settings.default_strategy) == ("reranker.json", BEST_OF_N):
+        meant["default_strategy"] = RERANKER
+    return settings.model_copy(update=meant)
 
 
 def _resolved(settings: ServeSettings, path: Path | None) -> dict[str, str | None]:

@@ -77,3 +77,10 @@ def test_open_to_all_needs_no_keys() -> None:
 def test_a_stored_plan_without_a_stopping_rule_draws_all_samples(tmp_path, heading, overrides, stop):
     (path := tmp_path / "serve.yaml").write_text(f"{heading}\ndefault_n: 8\ndefault_strategy: w.rr\n")
     assert load_settings(path, {}, overrides).default_stop == stop
+
+
+def test_a_stored_plan_that_calls_its_reranker_best_of_n(tmp_path: Path) -> None:
+    path = tmp_path / "serve.yaml"
+    path.write_text("# The plan A, from `quorum plan`\nevaluator: reranker.json\ndefault_strategy: rr.all\n")
+    assert load_settings(path, {}).default_strategy == "reranker"
+    assert load_settings(path, {}, ["default_strategy=rr.all"]).default_strategy == "rr.all"
