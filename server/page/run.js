@@ -95,7 +95,9 @@ export class Run {
     this.stage = result.stage ?? null;
     this.phase = "done";
     // A reranker estimates the probability of every answer. Those of the first version put it in place of the scores.
-    this.byReranker = result.strategy === "rr.all" && String(result.models.evaluator).startsWith("reranker");
+    // Stored solves may name a reranker's choice "rr.all". Best-of-N with a reranker's scores is never calibrated.
+    this.byReranker = String(result.models.evaluator).startsWith("reranker")
+      && (result.strategy === "reranker" || result.confidence_kind.endsWith("calibrated"));
     if (this.byReranker && result.clusters.every((one) => (one.confidence ?? one.score_max) === one.score_max)) this.hasScores = false;
     for (const { samples, answer, confidence, score_max: best, score_sum: sum } of result.clusters) {
       const first = this.candidates.get(samples[0]);

@@ -151,7 +151,7 @@
     const table = element("table", {}, element("thead", {}, element("tr", {}, ...head.map((h) => element("th", { scope: "col" }, h)))));
     const body = element("tbody", {});
     p.clusters.forEach((cluster, i) => {
-      const by = [...data.labels.filter((_, s) => p.chosen[s] === i), ...(p.reranker && p.reranker[0] === i ? ["Reranker"] : [])].join(", ");
+      const by = [...data.labels.filter((_, s) => p.chosen[s] === i), ...(p.reranker && p.reranker[0] === i ? ["Reranker.CV"] : [])].join(", ");
       body.append(element("tr", {},
         element("th", { scope: "row" }, rich(cluster[0])),
         element("td", {}, String(cluster[1])),
@@ -205,7 +205,7 @@
   function answers(p) {
     const box = element("div", { class: "run" });
     box.append(element("h4", {}, "Answers"), p.clusters.length ? clusterTable(p) : element("p", {}, "No sample has an answer."));
-    if (p.reranker && p.reranker[1]) box.append(element("p", { class: "soft" }, "Reranker: " + p.reranker[1]));
+    if (p.reranker && p.reranker[1]) box.append(element("p", { class: "soft" }, "Reranker.CV: " + p.reranker[1]));
     box.append(element("h4", {}, "Samples"));
     if (p.samples.length < p.num_samples) {
       box.append(element("p", { class: "soft" }, "The first " + p.samples.length + " of " + p.num_samples + " samples:"));

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.reranking.display.markup import block_html, inline_html
-from quorum.reranking.display.names import RERANKER, is_oracle, stem
+from quorum.reranking.display.names import CROSS_VALIDATED, RERANKER, is_oracle, stem
 from quorum.reranking.display.numbers import counted, interval, percent, points
 from quorum.reranking.display.tables import Html, Table
 from quorum.reranking.estimators.estimates import Metric
@@ -144,7 +144,12 @@ def _numbers(report: Report) -> str:
         _accuracy("Greedy sample" if one.estimator == "greedy" else "One sample", one, ""),
         _accuracy(f"Majority vote of {report.n}", vote, _gain(report, vote, "pass")),
     ]
-    for name, label in ((RERANKING, f"Weighted vote ({stem(RERANKING)})"), (RERANKER, "Learned reranker")):
+    labels = {
+        RERANKING: f"Weighted vote ({stem(RERANKING)})",
+        RERANKER: "Your reranker",
+        CROSS_VALIDATED: "Learned reranker",
+    }
+    for name, label in labels.items():
         if reranked := by_name.get((name, report.n)):
             tiles.append(_accuracy(label, reranked, _gain(report, reranked, "maj1")))
     if report.num_choices is None:  # among a few choices, guessing would reach it
