@@ -242,7 +242,7 @@ def _winner(ranking: Ranking, clusters: Sequence[Cluster]) -> Candidate | None:
 
 
 def _risk(ranking: Ranking) -> float | None:
-    if not ranking.answers or ranking.confidence_kind != "calibrated":
+    if not ranking.answers or ranking.confidence_kind != "calibrated" or not ranking.knows_risk:
         return None
     return round(1 - ranking.answers[0].confidence, SUM_DECIMALS) if ranking.risk is None else ranking.risk
 

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from quorum.errors import InputError, unknown
 from quorum.models.base_evaluator import BaseEvaluator
-from quorum.reranking.display.names import MOST_PROBABLE
 from quorum.reranking.scoring_rules import ALL, EXACT, SCORING_RULES
 from quorum.reranking.selector import SELECTORS, HasSelector, Selector, selector_name
 from quorum.reranking.strategies import (
@@ -70,10 +69,10 @@ def make_selector(
     _check(options, stop)
     name = None if options.strategy is None else selector_name(options.strategy)
     own = evaluator.selector if isinstance(evaluator, HasSelector) else None
-    if name == RERANKER:
-        if own is None or own.description != MOST_PROBABLE:
-            raise InputError("strategy reranker needs a reranker. Name its file with --evaluator.")
-        name = own.name
+    if name == RERANKER and (own is None or own.name != RERANKER):
+        raise InputError("strategy reranker needs a reranker. Name its file with --evaluator.")
+    if name == RERANKER and stop is not None:
+        raise InputError(f"--stop does not work with strategy {RERANKER}. Use {VOTE} or {WEIGHTED_VOTE}.")
     if stop is not None and evaluator is not None and not evaluator.scores_alone:
         raise cannot_score_alone("--stop", evaluator)
     if own is not None and name in (None, own.name) and stop is None:

@@ -57,6 +57,7 @@ class Ranking:
         scores: a score for each candidate, from a selector that computes its own.
         risk: the smallest accepted error rate (`--max-risk`) at which the first answer is given. By default 1 minus its
             confidence. Only read if that is calibrated.
+        knows_risk: False if the confidence is calibrated, but on too few problems to bound an error rate.
         caveat: why the confidence is not calibrated, as a sentence.
         explanation: why the first answer won, as a sentence.
     """
@@ -67,6 +68,7 @@ class Ranking:
     sample: int | None = None
     scores: tuple[float | None, ...] | None = None
     risk: float | None = None
+    knows_risk: bool = True
     caveat: str | None = None
     explanation: str | None = None
 

@@ -13,7 +13,7 @@ from quorum.answers.extract import reads_like_solution
 from quorum.answers.policy import Policy
 from quorum.api.reading_flags import reading_flags
 from quorum.errors import InputError, unknown
-from quorum.reranking.batch.confidences import has_confidence
+from quorum.reranking.batch.confidences import StoredConfidences, has_confidence, track_confidences
 from quorum.reranking.clusters import check_score_kinds
 from quorum.reranking.display.numbers import counted
 from quorum.reranking.grading.empty_samples import empty_notes, noting_missed_answers, without_unfinished_end
@@ -171,6 +171,7 @@ class GradedSamples:
         extraction: how answers were found.
         reading: which columns were read, and how many records were used.
         grade: grades other rows in the same way.
+        confidences: by problem id, what `quorum score` stored about the choice of its evaluator.
     """
 
     graded: Graded
@@ -180,6 +181,7 @@ class GradedSamples:
     extraction: dict[str, bool]
     reading: InputSummary
     grade: Callable[[Iterable[Row]], Graded] = field(compare=False, repr=False)
+    confidences: Mapping[str, StoredConfidences] = field(compare=False, repr=False)
 
     @property
     def warnings(self) -> list[str]:
@@ -232,8 +234,9 @@ def grade_samples(
     rows = without_unfinished_end(with_progress(rows) if progress else rows, counts)
     rows = rows if extraction["re_extract"] else noting_missed_answers(rows, counts)
     rows = endings.watch(misfits.watch(rows if run is None else run.last_step(rows)))
+    confidences: dict[str, StoredConfidences] = {}
     if reading.score is None:
-        rows = _noting_step_scores(_without_joint_scores(rows, counts), counts)
+        rows = _noting_step_scores(_without_joint_scores(track_confidences(rows, confidences), counts), counts)
     grade: Callable[..., Graded] = partial(
         grade_rows,
         policy=policy,
@@ -276,7 +279,7 @@ def grade_samples(
         raise InputError(f"no row has a number in `{reading.score}`. Name another field with --score.")
     facts = tuple(file_facts(file, checksum=checksums) for file in files)
     summary = summarise_input(graded, counts, reading, endings, num_earlier=num_earlier, arguments=reading_flags(given))
-    return GradedSamples(graded, counts, facts, policy, extraction, summary, grade)
+    return GradedSamples(graded, counts, facts, policy, extraction, summary, grade, confidences)
 
 
 def _check_references(graded: Graded) -> None:

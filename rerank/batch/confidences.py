@@ -5,18 +5,17 @@ A score belongs to one solution. What depends on all samples of a problem has fi
     selector            the name of the selector
     num_compared        the number of samples that it saw. With any other number, the fields below are not used.
     answer_confidence   its confidence in the row's answer; null without an answer
-    answer_risk         the smallest --max-risk at which the chosen answer is given; null if that is not calibrated
-    confidence_caveat   why it is not; only then
+    answer_risk         the smallest --max-risk at which the chosen answer is given; null if that is unknown
+    confidence_caveat   why the confidence is not calibrated; only then
 """
 
 import sys
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.evaluator_calls import score_solutions
-from quorum.models.model_folder import RERANKER
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.choose import Choice, choose_answer
 from quorum.reranking.display.names import MOST_PROBABLE
@@ -24,7 +23,7 @@ from quorum.reranking.graded import graded_set
 from quorum.reranking.grading.grade import grade_rows
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.selector import ConfidenceKind, HasSelector, RankedAnswer, Ranking, Selector, rank_by_confidence
-from quorum.reranking.strategies import BEST_OF_N, STRATEGIES, VOTE
+from quorum.reranking.strategies import BEST_OF_N, RERANKER, STRATEGIES, VOTE
 from quorum.reranking.strategy_selector import NOT_COVERED, Calibration, StrategySelector
 from quorum.samples.rows import Row, as_candidate
 from quorum.types import Candidate
@@ -131,7 +130,9 @@ class StoredConfidences:
     def add(self, row: Row) -> None:
         """Note the fields of a row; see `has_confidence`."""
         extra = row.model_extra or {}
-        name = str(extra.get("selector", BEST_OF_N))
+        name = str(extra.get("selector", RERANKER))
+        if name == BEST_OF_N:  # stored rows have this name for a reranker's choice
+            name = RERANKER
         if "selector" in extra:
             confidence, count = _number(extra.get("answer_confidence"), 1), _number(extra.get("num_compared"))
             caveat = str(extra.get("confidence_caveat") or "") or None
@@ -139,10 +140,10 @@ class StoredConfidences:
             self.heads.add((*head, caveat))
         else:
             confidence = _number(row.reward_model_score, 1)
-            self.heads.add((BEST_OF_N, None, None, OLD_ROWS))
+            self.heads.add((RERANKER, None, None, OLD_ROWS))
         if confidence is not None:
             self.confidences[row.sample] = confidence
-            self.scores_alone |= name != BEST_OF_N or confidence != row.reward_model_score
+            self.scores_alone |= name != RERANKER or confidence != row.reward_model_score
 
     def is_stale(self, samples: CandidateSet) -> bool:
         """Whether samples were removed or added after they were scored, or have moved to another cluster."""
@@ -158,6 +159,8 @@ class StoredConfidences:
             if self.scores_alone:
                 return None
             risk, caveat = None, STALE
+        if name == RERANKER:
+            return _Stored(_StoredSelector(None, self.confidences, risk, caveat), self.scores_alone)
         if name not in STRATEGIES:
             return None
         if caveat == NOT_COVERED:
@@ -166,6 +169,14 @@ class StoredConfidences:
         if strategy.parameter != STRATEGIES[name].parameter_value(k=options.k, top_n=options.top_n):
             return None
         return _Stored(_StoredSelector(strategy, self.confidences, risk, caveat), self.scores_alone)
+
+
+def track_confidences(rows: Iterable[Row], stored: dict[str, StoredConfidences]) -> Iterator[Row]:
+    """Pass the rows on, and add their confidences to `stored`, by problem id."""
+    for row in rows:
+        if row.finish_reason != "error" and has_confidence(row):
+            stored.setdefault(row.id, StoredConfidences()).add(row)
+        yield row
 
 
 def has_confidence(row: Row) -> bool:
@@ -186,37 +197,38 @@ def _number(value: object, largest: float = sys.maxsize) -> float | None:
 
 @dataclass(frozen=True)
 class _StoredSelector(Selector):
-    """Repeats a choice. `rr.all` stands for the most probable answer; other strategies rank by the scores."""
+    """Repeats a choice: that of a strategy, which ranks by the scores, or without one a reranker's."""
 
-    strategy: StrategySelector
+    strategy: StrategySelector | None
     confidences: Mapping[int, float]
     risk: float | None
     caveat: str | None
 
     @property
     def name(self) -> str:
-        return self.strategy.name
+        return RERANKER if self.strategy is None else self.strategy.name
 
     @property
     def description(self) -> str:
-        return MOST_PROBABLE if self.name == BEST_OF_N else self.strategy.description
+        return MOST_PROBABLE if self.strategy is None else self.strategy.description
 
     @property
     def parameter(self) -> int | None:
-        return self.strategy.parameter
+        return None if self.strategy is None else self.strategy.parameter
 
     def rank(self, samples: CandidateSet) -> Ranking:
         confidences = [max(self.confidences.get(c.sample, 0.0) for c in each.candidates) for each in samples.clusters]
-        if self.name == BEST_OF_N:
+        if self.strategy is None:
             ranking = rank_by_confidence(samples, confidences, "calibrated")
         else:
             ranking = self.strategy.rank(samples)
             ranking = replace(
                 ranking, answers=tuple(RankedAnswer(a.label, confidences[a.label]) for a in ranking.answers)
             )
-        is_calibrated = self.caveat is None and (self.risk is not None or not ranking.answers)
-        kind: ConfidenceKind = "calibrated" if is_calibrated else "uncalibrated"
-        return replace(ranking, confidence_kind=kind, risk=self.risk, caveat=self.caveat)
+        kind: ConfidenceKind = "calibrated" if self.caveat is None else "uncalibrated"
+        return replace(
+            ranking, confidence_kind=kind, risk=self.risk, knows_risk=self.risk is not None, caveat=self.caveat
+        )
 
     def check_risk(self, max_risk: float, *, num_samples: int | None, models: Collection[str]) -> None:
         """Each problem says for itself whether its risk is known."""

@@ -3,7 +3,7 @@
 import json
 import sys
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from typing import Any
 
@@ -11,7 +11,7 @@ from quorum.answers.policy import Policy
 from quorum.errors import EvaluatorFailed, InputError
 from quorum.models.base_evaluator import BaseEvaluator
 from quorum.programs.solutions import with_values
-from quorum.reranking.batch.confidences import STALE, StoredConfidences, file_caveat, has_confidence
+from quorum.reranking.batch.confidences import STALE, StoredConfidences, file_caveat, track_confidences
 from quorum.reranking.batch.paid_calls import PaidCalls
 from quorum.reranking.candidates import without_guesses
 from quorum.reranking.choose import Choice, choose_answer
@@ -20,6 +20,7 @@ from quorum.reranking.display.names import chosen_by
 from quorum.reranking.graded import cluster_fields, graded_set, recalculated_problem, winner_fields
 from quorum.reranking.grading.grade import Graded, GradedProblem, grade_rows
 from quorum.reranking.learned.reranker import Reranker
+from quorum.reranking.learned.risk import MIN_PROBLEMS_FOR_RISK
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.recalculation import correction_fields
 from quorum.reranking.scoring import CachedScorer
@@ -77,7 +78,7 @@ class RerankSummary:
         num_correct: those of them whose chosen answer is correct.
         num_chosen: chosen answers by what chose them; see `chosen_by`.
         num_withheld: answers that were not given because of their risk.
-        num_calibrated: answers with a calibrated confidence, given or not.
+        num_calibrated: answers with a known risk, given or not.
         caveats: problems by the reason why their confidence is not calibrated.
         num_calls, num_saved: calls of the evaluator that a scoring rule made, and those that `all` would have added.
         num_scored, num_unscored: problems that the evaluator gave a score for, and those that it failed on.
@@ -126,15 +127,15 @@ def select_answers(
     Returns:
         A summary without `counts`, and a line of JSON per problem, in the order of their first rows.
     """
-    stored: dict[str, StoredConfidences | None] = {}
+    stored: dict[str, StoredConfidences] = {}
     are_used = options.uses_confidences and options.scorer is None and options.scoring in (None, ALL)
     are_used = are_used and not options.recalculate
-    rows = list(_track_confidences(rows, stored, are_used=are_used))
+    rows = list(track_confidences(rows, stored) if are_used else rows)
     graded = _graded(rows, options, workers)
-    if any(stored.values()) and (options.policy, options.last_number, options.re_extract) != (Policy(), True, False):
+    if stored and (options.policy, options.last_number, options.re_extract) != (Policy(), True, False):
         _mark_regraded(stored, graded, as_scored=_graded(rows, RerankOptions(), workers))
     all_greedy = any(greedy is not None for greedy in graded.greedy)
-    places = {problem_id: place for place, problem_id in enumerate(stored)}
+    places = {problem_id: place for place, problem_id in enumerate(dict.fromkeys(row.id for row in rows))}
     problems = sorted(graded.problems, key=lambda problem: places[problem.problem.id])
     if options.recalculate:
         problems = [recalculated_problem(problem, options.policy) for problem in problems]
@@ -144,7 +145,7 @@ def select_answers(
         if evaluator is not None:
             evaluator = evaluator.for_request() if paid is None else paid.keeping(evaluator)
         scorer = None if evaluator is None else CachedScorer(evaluator, problem.problem.text)
-        choices.append(_choose(problem, stored[problem.problem.id], options, scorer))
+        choices.append(_choose(problem, stored.get(problem.problem.id), options, scorer))
         if scorer is not None and choices[-1].failure:
             failures.append(str(scorer.error or scorer.note or ""))
             if paid is not None and not (scorer.error or scorer.num_failed):  # no reply had a verdict
@@ -202,8 +203,11 @@ def check_outcome(options: RerankOptions, summary: RerankSummary) -> None:
                 "name their column with --score, or use --strategy maj1."
             )
     if options.max_risk is not None and 2 * summary.num_calibrated < summary.num_problems - summary.num_abstained:
-        remedy = "Use a reranker from `quorum train reranker`, or score them with an evaluator from `quorum calibrate`."
-        why = max(summary.caveats, key=summary.caveats.__getitem__, default=f"These samples have none. {remedy}")
+        unknown = (
+            f"These samples have none that bounds the risk. Use a reranker that learned from {MIN_PROBLEMS_FOR_RISK} "
+            "problems or more (`quorum train reranker`), or score them with an evaluator from `quorum calibrate`."
+        )
+        why = max(summary.caveats, key=summary.caveats.__getitem__, default=unknown)
         raise InputError(f"--max-risk needs a calibrated confidence. {why}")
 
 
@@ -220,22 +224,10 @@ def _graded(rows: Iterable[Row], options: RerankOptions, workers: int | None) ->
     )
 
 
-def _track_confidences(
-    rows: Iterable[Row], stored: dict[str, StoredConfidences | None], *, are_used: bool
-) -> Iterator[Row]:
-    """Pass the rows on, and add each problem to `stored`."""
-    for row in rows:
-        confidences = stored.setdefault(row.id, None)
-        if are_used and row.finish_reason != "error" and has_confidence(row):
-            confidences = stored[row.id] = confidences or StoredConfidences()
-            confidences.add(row)
-        yield row
-
-
-def _mark_regraded(stored: Mapping[str, StoredConfidences | None], graded: Graded, *, as_scored: Graded) -> None:
+def _mark_regraded(stored: Mapping[str, StoredConfidences], graded: Graded, *, as_scored: Graded) -> None:
     """`quorum score` grades with the default options. Its confidences do not hold where others change the clusters."""
     for problem, before in zip(graded.problems, as_scored.problems, strict=True):
-        if (confidences := stored[problem.problem.id]) is not None:
+        if (confidences := stored.get(problem.problem.id)) is not None:
             confidences.is_regraded = problem.label_of != before.label_of
 
 

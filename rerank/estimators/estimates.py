@@ -20,7 +20,7 @@ import numpy as np
 
 from quorum.errors import InputError
 from quorum.metrics import pass_at_k
-from quorum.reranking.display.names import RERANKER, is_oracle
+from quorum.reranking.display.names import CROSS_VALIDATED, RERANKER, is_oracle
 from quorum.reranking.estimators.exact import (
     MAX_EXACT_SAMPLES,
     Ballot,
@@ -44,13 +44,13 @@ class Estimate:
     """The accuracy of one strategy or oracle at one number of samples.
 
     Attributes:
-        name: a strategy, "pass", "majk", "mean" or "reranker".
+        name: a strategy, "pass", "majk", "mean", "reranker" or "reranker.cv".
         n: samples in a subset; 1 for "first" and "mean".
         k: the parameter: K or TopN; None for a strategy without one.
         values: (num_problems,) probability that the chosen answer is correct; 0 or 1 where n is all samples. NaN
             for a problem that was not measured.
         estimator: "exact" if the value of every problem is exact, otherwise "monte-carlo"; "greedy" for Pass@1 of one
-            greedy sample per problem; "cross-validation" for the reranker.
+            greedy sample per problem; "cross-validation" for "reranker.cv".
         standard_error: of the mean of `values`, from drawing subsets only; 0.0 if exact.
         offset: if some problems were not measured, how much more accurate the vote is on all than on the others.
     """
@@ -396,7 +396,8 @@ def max_clusters(problems: Sequence[GradedProblem]) -> int:
 def compare_strategies(estimates: Sequence[Estimate], *, seed: int) -> list[PairedComparison]:
     """Compare the majority vote with Pass@1 and with the first sample, and all other ways to choose with the vote."""
     vote, first, one = (next(e for e in estimates if e.name == name) for name in (VOTE, "first", "pass"))
-    others = [e for e in estimates if e.name in (*STRATEGIES, *SELECTORS, RERANKER) and e not in (vote, first)]
+    choosing = (*STRATEGIES, *SELECTORS, RERANKER, CROSS_VALIDATED)
+    others = [e for e in estimates if e.name in choosing and e not in (vote, first)]
     others.sort(key=lambda e: e.k is not None)
     pairs = [(vote, one), (vote, first), *((a, vote) for a in others)]
     num_main = sum(a.k is None for a, _ in pairs)

@@ -28,7 +28,7 @@ from quorum.reranking.stopping.race import DEFAULT_SLOTS
 from quorum.reranking.stopping.replay import DEFAULT_ORDERS, replay
 from quorum.reranking.stopping.rules import RaceRule, StopRule, parse_rule, settling_strategies
 from quorum.reranking.stopping.timeline import Games, Spending
-from quorum.reranking.strategies import BEST_OF_N, DEFAULT_TOP_NS, PLANNED_KS, STRATEGIES, VOTE, WEIGHTED_VOTE
+from quorum.reranking.strategies import DEFAULT_TOP_NS, PLANNED_KS, RERANKER, STRATEGIES, VOTE, WEIGHTED_VOTE
 from quorum.types import FloatArray
 
 if TYPE_CHECKING:
@@ -153,7 +153,7 @@ class _Planner:
             values_P = self._reranker.accuracy(vote.n, vote.values)
             costs = self._costs(self._side_by_side(vote.n, np.zeros(len(values_P))), is_scored=False)
             yield Plan(
-                strategy=BEST_OF_N,
+                strategy=RERANKER,
                 n=vote.n,
                 uses_reranker=True,
                 values=values_P,

@@ -13,7 +13,7 @@ from quorum.models.protocols import MAX_CHAT_TOKENS
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.planning.costs import count_tokens
 from quorum.reranking.planning.plans import Plan, planned_selector
-from quorum.reranking.strategies import RERANKER, STRATEGIES
+from quorum.reranking.strategies import STRATEGIES
 from quorum.runs.resuming import COMMAND
 
 RERANKER_FILE = "reranker.json"
@@ -91,7 +91,7 @@ def serve_yaml(plan: Plan, source: Source) -> str:
         "generator": source.generator or UNKNOWN_GENERATOR,
         "evaluator": RERANKER_FILE if plan.uses_reranker else evaluator,
         "default_n": min(plan.n, MAX_SAMPLES),
-        "default_strategy": RERANKER if plan.uses_reranker and plan.stop is None else plan.strategy,
+        "default_strategy": plan.strategy,
     }
     if plan.k is not None:
         settings["default_k" if STRATEGIES[plan.strategy].parameter == "k" else "default_top_n"] = plan.k
@@ -136,4 +136,4 @@ def _differences(source: Source) -> list[str]:
 
 
 def _needs_evaluator(plan: Plan) -> bool:
-    return planned_selector(plan.strategy).needs.scores and not plan.uses_reranker
+    return not plan.uses_reranker and planned_selector(plan.strategy).needs.scores
