@@ -17,6 +17,7 @@ from quorum.reranking.display.names import MOST_PROBABLE
 from quorum.reranking.grading.excerpts import excerpt_of
 from quorum.reranking.learned.confidence import NONE_FEATURES, Evidence, answer_probs
 from quorum.reranking.learned.explanation import explain
+from quorum.reranking.learned.risk import MIN_PROBLEMS_FOR_RISK
 from quorum.reranking.learned.samples import Samples, Solutions
 from quorum.reranking.learned.solution_features import SOLUTION_FEATURES
 from quorum.reranking.learned.storage import StoredReranker, read_reranker, write_reranker
@@ -87,6 +88,12 @@ class Reranker(StoredReranker, BaseEvaluator):
         return self.solution_model is not None
 
     @property
+    def knows_risk(self) -> bool:
+        """Whether it learned from enough problems to bound the error rate of its confident answers."""
+        num_problems = self.learned_from.get("num_problems")
+        return isinstance(num_problems, int) and num_problems >= MIN_PROBLEMS_FOR_RISK
+
+    @property
     def answer_weights(self) -> dict[str, float]:
         """The weights that rank the answers, without those of "no answer is right"."""
         return {name: weight for name, weight in self.weights.items() if name not in NONE_FEATURES}
@@ -141,6 +148,7 @@ class Reranker(StoredReranker, BaseEvaluator):
             ranking,
             scores=tuple(None if label is None else x for label, x in zip(candidates.labels, scores, strict=True)),
             risk=self.risk_bounds.risk(max(probs), len(scores)) if probs else None,
+            knows_risk=self.knows_risk,
             caveat=caveat,
             explanation=explain(samples, whole.sample_A, table_AF, self.answer_weights, ranking.answers[0].label)
             if probs
@@ -209,4 +217,9 @@ class RerankerSelector(Selector):
         if reason := self.reranker.scope.outside_setup(num_samples, models):
             raise InputError(
                 f"--max-risk needs a calibrated confidence, and this reranker has none: {reason}. {RETRAIN}"
+            )
+        if not self.reranker.knows_risk:
+            raise InputError(
+                f"--max-risk needs a calibrated confidence from at least {MIN_PROBLEMS_FOR_RISK} problems, and this "
+                "reranker learned from fewer, so it cannot keep the bound. Train it on more: quorum train reranker"
             )

@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 
 import quorum
-from quorum.embedded import DEMO_SAMPLES
+from quorum.demo import DEMO_SAMPLES
 from quorum.errors import InputError
 from quorum.reranking.candidates import candidate_set
 from quorum.reranking.grading.grade import GradedProblem, grade_rows
@@ -180,6 +180,7 @@ def test_is_calibrated_only_where_it_learned(
 
 
 def test_refuses_a_maximum_risk_outside_its_scope(sums: Reranker) -> None:
+    sums = replace(sums, learned_from={"num_problems": 200})
     sums.selector.check_risk(0.1, num_samples=5, models=["org/Small-1B"])
     for num_samples, models in ((32, []), (None, ["other"])):
         with pytest.raises(InputError, match="--max-risk needs a calibrated confidence"):
