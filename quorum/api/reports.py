@@ -41,8 +41,8 @@ from quorum.reranking.report.comparison import (
 from quorum.reranking.report.figures import accuracy_by_samples, accuracy_by_step
 from quorum.reranking.report.folder import write_folder
 from quorum.reranking.report.markdown import report_blocks, to_markdown
-from quorum.reranking.report.report import Report, build_report, estimate_all
-from quorum.reranking.report.reranker import MeasuredReranker, measure_reranker
+from quorum.reranking.report.report import DEFAULT_EXTRACTION, Report, build_report, estimate_all
+from quorum.reranking.report.reranker import MeasuredReranker, measure_reranker, scoring_reranker
 from quorum.reranking.report.rounds import FIRST_ROUND_ONLY, first_round, round_gains
 from quorum.reranking.report.runs import Run, graded_run, report_file, reported_run
 from quorum.reranking.report.training.mismatches import ListedMismatch
@@ -225,9 +225,12 @@ def report(
     if progress:
         print(f"estimating on {counted(len(graded.problems), 'problem')}", file=sys.stderr, flush=True)
     estimates = estimate_all(graded, ks=ks, top_ns=top_ns, seed=seed)
-    if len(run_rows.described_steps) > 1:
+    reranker = _scoring_reranker(samples, seed=seed)
+    if reranker.note:
+        warnings.append(reranker.note)
+    if not reranker.estimates and len(run_rows.described_steps) > 1:
         reranker = MeasuredReranker(note=NO_RERANKER_FOR_STEPS)
-    else:
+    elif not reranker.estimates:
         reranker = measure_reranker(graded.problems, estimates, seed=seed)
     stopping_rules = stopping_report(graded.problems, ks=ks, top_ns=top_ns, seed=seed) if stopping else None
 
@@ -259,6 +262,11 @@ def report(
         trained=reranker.validation,
         _mismatches=run.mismatches,
     )
+
+
+def _scoring_reranker(samples: GradedSamples, *, seed: int) -> MeasuredReranker:
+    has_defaults = replace(samples.policy, tolerance=None) == Policy() and samples.extraction == DEFAULT_EXTRACTION
+    return scoring_reranker(samples.graded.problems, samples.confidences, is_regraded=not has_defaults, seed=seed)
 
 
 def _without_other_files(data: SampleData) -> tuple[SampleData, Selection]:
@@ -344,8 +352,8 @@ def compare(
         if name not in metric_names():
             raise unknown("metric", name, metric_names())
     page_bytes = round(page_mb * MIB)
-    first = _run("A", a, page_bytes=page_bytes, progress=progress, **options)
-    second = _run("B", b, page_bytes=page_bytes, progress=progress, **options)
+    first = _run("A", a, page_bytes=page_bytes, seed=seed, progress=progress, **options)
+    second = _run("B", b, page_bytes=page_bytes, seed=seed, progress=progress, **options)
     first, second = _with_own_hints(first, second, options), _with_own_hints(second, first, options)
     result = compare_runs(
         first,
@@ -377,6 +385,7 @@ def _run(
     data: "SampleData | SampleReport",
     *,
     page_bytes: int,
+    seed: int,
     progress: bool,
     **options: Unpack[SampleOptions],
 ) -> Run:
@@ -392,6 +401,7 @@ def _run(
     return graded_run(
         name,
         samples.graded,
+        reranker=_scoring_reranker(samples, seed=seed),
         settings={"policy": samples.policy.as_dict(), "extraction": samples.extraction},
         warnings=samples.warnings,
         files=samples.files,

@@ -14,7 +14,8 @@ BASELINES = {
     "mean": ("Mean", "one sample, on average", "#7f7f7f"),
     "pass": ("Pass", "at least one sample is correct", "#7f7f7f"),
     "majk": ("Maj{k}", "one of the {k} largest clusters is correct", "#cc79a7"),
-    RERANKER: ("Reranker", "a learned reranker, cross-validated", "#882255"),
+    RERANKER: ("Reranker", "the reranker that scored these samples", "#882255"),
+    CROSS_VALIDATED: ("Reranker.CV", "a new reranker, cross-validated on these samples", "#882255"),
 }
 
 
@@ -95,8 +96,8 @@ def meaning(name: str, n: int, k: int | None = None) -> str:
 
 
 def chosen_by(strategy: str, description: str) -> str:
-    """Completes "chosen by ...". A reranker's result has the strategy `rr.all`, which people know as best-of-N."""
-    return description if description == MOST_PROBABLE else f"{strategy}: {description}"
+    """Completes "chosen by ..."."""
+    return description if strategy == RERANKER else f"{strategy}: {description}"
 
 
 def colour(name: str) -> str:

@@ -192,7 +192,7 @@ class RerankerSelector(Selector):
 
     @property
     def name(self) -> str:
-        return "rr.all"
+        return RERANKER
 
     @property
     def description(self) -> str:

@@ -10,7 +10,7 @@ from quorum.answers import cluster
 from quorum.answers.policy import Policy
 from quorum.errors import InputError
 from quorum.reranking.display.markup import Block, to_markdown
-from quorum.reranking.display.names import RERANKER, MetricName, listed, title
+from quorum.reranking.display.names import CROSS_VALIDATED, RERANKER, MetricName, listed, title
 from quorum.reranking.display.numbers import counted, p_value, percent, points
 from quorum.reranking.display.tables import Table
 from quorum.reranking.estimators.intervals import AdjustedComparison, agreeing_intervals, compare_all
@@ -141,10 +141,11 @@ def compare_runs(
     a_values, b_values = (r.values(ids, size, ks=ks, top_ns=top_ns, seed=seed) for r in (a, b))
     warnings = _without_greedy(a_values, b_values)
     reranker_note = None
-    if strategies is None or RERANKER in strategies:
+    are_reranked = (RERANKER, size, None) in a_values.keys() & b_values.keys()
+    if CROSS_VALIDATED in (strategies or ()) or (strategies is None and not are_reranked):
         rerankers, reranker_note = _rerankers(a, b, ids, size, metrics=(a_values, b_values), seed=seed)
         for values, reranker in zip((a_values, b_values), rerankers, strict=False):
-            values[RERANKER, size, None] = reranker
+            values[CROSS_VALIDATED, size, None] = reranker
         if strategies is not None and not rerankers:
             raise InputError(str(reranker_note))
     keys = [key for key in a_values if key in b_values and (strategies is None or key[0] in strategies)]

@@ -6,7 +6,7 @@ from statistics import median
 
 from quorum.charts import BLUE, COLOURS, GREY, Axis, Line, histogram, line_chart, linear_axis, log_axis
 from quorum.metrics import thinned
-from quorum.reranking.display.names import RERANKER, colour, stem, title
+from quorum.reranking.display.names import CROSS_VALIDATED, RERANKER, colour, stem, title
 from quorum.reranking.display.numbers import counted, percent
 from quorum.reranking.estimators.estimates import Curve
 from quorum.reranking.grading.grade import GradedProblem
@@ -225,7 +225,7 @@ def accuracy_by_difficulty(report: Report) -> list[Figure]:
             colour(metric.name),
         )
         for metric in report.metrics
-        if metric.name in (*STRATEGIES, RERANKER)
+        if metric.name in (*STRATEGIES, RERANKER, CROSS_VALIDATED)
         and _is_drawn(report, metric.name, metric.k)
         and title(metric.name, metric.n, metric.k) in filled[0].accuracy
     ]

@@ -2,7 +2,7 @@
 
 import shlex
 
-from quorum.reranking.display.names import RERANKER, stem
+from quorum.reranking.display.names import CROSS_VALIDATED, RERANKER, stem
 from quorum.reranking.display.numbers import counted, interval, p_value, percent, points
 from quorum.reranking.estimators.estimates import Metric, PairedComparison
 from quorum.reranking.grading.summary import score_advice
@@ -14,6 +14,7 @@ from quorum.samples.fields.parse import shown
 
 _MAX_FILES = 3  # in a command
 RERANKING = WEIGHTED_VOTE  # gets its own sentence
+RERANKERS = (RERANKER, CROSS_VALIDATED)  # and so do these
 CHANCE = 0.5  # the AUROC of scores that know nothing
 SHARED_DIFFICULTY = 0.1  # lead of the overall AUROC over the one within problems that deserves a warning
 
@@ -49,6 +50,7 @@ def findings(report: Report, *, has_tiles: bool = False) -> list[str]:
         *[voted] * (not has_tiles),
         *_first_sample(report, by_name["first", 1], vote),
         *_reranking(report, vote, has_tiles=has_tiles),
+        *_scoring_reranker(report, vote),
         *_reranker(report, has_tiles=has_tiles),
         *recalculated,
         *_upper_bound(report, vote, oracle, has_tiles=has_tiles),
@@ -68,7 +70,7 @@ def conclusion(report: Report) -> str:
         return f"One sample is right on {percent(by_name['pass', 1].value)}% of problems"
     voted = comparison_with(report, by_name["maj1", report.n], "pass")
     text = f"Majority vote {_effect(voted)}"
-    names = {RERANKING: "reranking", RERANKER: "a learned reranker"}
+    names = {RERANKING: "reranking", RERANKER: "the reranker", CROSS_VALIDATED: "a learned reranker"}
     matches = [c for c in report.comparisons if c.a in names and c.b == VOTE]
     if not matches:
         return text
@@ -146,7 +148,7 @@ def _reranking(report: Report, vote: Metric, *, has_tiles: bool) -> list[str]:
     others: dict[str, list[PairedComparison]] = {"better": [], "worse": [], "tied": []}
     for metric in report.metrics:
         compared = comparison_with(report, metric, "maj1")
-        if compared is None or metric.name == RERANKER or (has_tiles and metric.name == RERANKING):
+        if compared is None or metric.name in RERANKERS or (has_tiles and metric.name == RERANKING):
             continue
         if metric.name == RERANKING:
             sentences.append(
@@ -165,9 +167,24 @@ def _reranking(report: Report, vote: Metric, *, has_tiles: bool) -> list[str]:
     return sentences
 
 
+def _scoring_reranker(report: Report, vote: Metric) -> list[str]:
+    metric = next((m for m in report.metrics if m.name == RERANKER), None)
+    if metric is None:
+        return []
+    subject = "The reranker that scored these samples"
+    if metric.n == vote.n:
+        text = _gain(subject, metric, vote, "majority vote", comparison_with(report, metric, VOTE))
+    else:
+        text = (
+            f"{subject} is right on {_accuracy(metric)}. It chose among all samples of each problem, so it is not "
+            f"tested against a vote of {vote.n}."
+        )
+    return [f"{text} `quorum rerank` gives the same answers. If it was trained on these problems, this is optimistic."]
+
+
 def _reranker(report: Report, *, has_tiles: bool = False) -> list[str]:
     """What training a reranker would gain, with its command; or why that is not measured."""
-    compared = next((c for c in report.comparisons if c.a == RERANKER), None)
+    compared = next((c for c in report.comparisons if c.a == CROSS_VALIDATED), None)
     note = f" {report.reranker_note}" if report.reranker_note else ""
     if compared is None or report.reranker is None or (has_tiles and compared.verdict == "tied"):
         return [note.strip()] if note else []
@@ -289,7 +306,7 @@ def about_scores(report: Report) -> list[str]:
     overall = quality.intervals.get("auroc")
     is_informed = overall is not None and overall[0] > CHANCE
     if is_informed and quality.auroc - quality.auroc_within > SHARED_DIFFICULTY:
-        gains = (c.verdict == "better" for c in report.comparisons if c.b == VOTE and c.a != RERANKER)
+        gains = (c.verdict == "better" for c in report.comparisons if c.b == VOTE and c.a not in RERANKERS)
         helps = any(gains) or (ends is not None and ends[0] > CHANCE)
         why = (
             "also tell which problems are hard"

@@ -105,7 +105,7 @@ def table_note(report: Report) -> str:
         error = 100 * max(metric.standard_error for metric in drawn)
         text += f" Estimated by Monte Carlo (standard error at most {error:.2f} points): {names}."
     if report.reranker is not None:
-        text += f" The reranker is measured on held-out problems, averaged over {NUM_SPLITS} random splits into folds."
+        text += f" Reranker.CV is measured on held-out problems, averaged over {NUM_SPLITS} random splits into folds."
     main, *more = sorted({c.num_comparisons for c in report.comparisons})
     with_parameter = f", or {more[-1]} for strategies with K or N" if more else ""
     return (

@@ -42,7 +42,7 @@ from quorum.reranking.report.rounds import RoundGain
 from quorum.reranking.report.scores import score_quality
 from quorum.reranking.report.training.progress import TrainingProgress
 from quorum.reranking.stopping.replay import StoppingReport
-from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS
+from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS, VOTE
 
 NO_RERANKER = MeasuredReranker()
 _CHOICE = re.compile(r"\(?([A-J]|yes|no|true|false)\)?", re.IGNORECASE)
@@ -130,7 +130,7 @@ class Report:
     @property
     def n(self) -> int:
         """The largest number of samples that every problem has."""
-        return max(m.n for m in self.metrics)
+        return max(m.n for m in self.metrics if m.name == VOTE)
 
 
 def build_report(
@@ -159,13 +159,14 @@ def build_report(
         source: recorded as it is.
         warnings: from reading the files; warnings about the samples are added.
         reading, training, rounds, stopping: sections that the caller has computed; see `Report`.
-        reranker: the result of `measure_reranker`.
+        reranker: the result of `scoring_reranker` or `measure_reranker`.
         scores_only_rank: whether the scores are no P(correct), so that their quality is left out.
     """
     problems, estimates = graded.problems, [*estimates, *reranker.estimates]
-    n = max(e.n for e in estimates)
+    n = max(e.n for e in estimates if e.name == VOTE)
     last = at_largest_n(estimates, n)
-    metrics = summarise(last, seed=seed)
+    beyond_n = [e for e in estimates if e.n > n]  # a reranker's choices among all samples; no fair match for the vote
+    metrics = summarise([*last, *beyond_n], seed=seed)
     parameters = parameter_curves(problems, n, seed=seed)
     shares = parameter_grid(max_clusters(problems))
     models = model_accuracies(problems)

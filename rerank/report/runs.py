@@ -12,14 +12,14 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, ValidationErr
 from pydantic_core import from_json
 
 from quorum.errors import InputError, RowError
-from quorum.reranking.display.names import RERANKER, metric_names, title
+from quorum.reranking.display.names import CROSS_VALIDATED, RERANKER, metric_names, title
 from quorum.reranking.estimators.estimates import estimate, with_greedy
 from quorum.reranking.graded import winners
 from quorum.reranking.grading.grade import Graded, GradedProblem
 from quorum.reranking.grading.summary import InputSummary
 from quorum.reranking.report.caveats import caveats
 from quorum.reranking.report.file_names import PER_PROBLEM, REPORT
-from quorum.reranking.report.reranker import measure_reranker
+from quorum.reranking.report.reranker import MeasuredReranker, measure_reranker
 from quorum.reranking.strategies import STRATEGIES
 from quorum.samples.fields.parse import first_fault, shown
 from quorum.samples.formats.sources import MAX_RECORD_BYTES
@@ -71,7 +71,7 @@ class Run(ABC):
     def values(
         self, ids: Sequence[str], n: int, *, ks: Sequence[int], top_ns: Sequence[int], seed: int
     ) -> dict[MetricKey, MetricValues]:
-        """Every metric but the reranker at n samples and at one sample, with values in the order of ids."""
+        """Every metric but the cross-validated reranker at n samples and at one, with values in the order of ids."""
 
     @abstractmethod
     def reranker(self, ids: Sequence[str], n: int, *, seed: int) -> MetricValues | str:
@@ -84,10 +84,16 @@ class Run(ABC):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GradedRun(Run):
-    """A run from samples; `greedy` is as in `Graded`, by id."""
+    """A run from samples. All attributes are by problem id.
+
+    Attributes:
+        greedy: as in `Graded`.
+        reranked: whether the reranker that scored the samples is right; empty without one.
+    """
 
     graded: dict[str, GradedProblem]
     greedy: dict[str, bool | None]
+    reranked: dict[str, float]
 
     def sample_sizes(self, ids: Sequence[str]) -> set[int]:
         return set(range(1, min(len(self.graded[i].candidates) for i in ids) + 1))
@@ -97,11 +103,14 @@ class GradedRun(Run):
     ) -> dict[MetricKey, MetricValues]:
         sizes = sorted({1, n})
         found = estimate([self.graded[i] for i in ids], sample_sizes=sizes, ks=ks, top_ns=top_ns, seed=seed)
-        return {
+        values = {
             (e.name, e.n, e.k): MetricValues(e.values, e.estimator, e.standard_error)
             for e in with_greedy(found, [self.greedy.get(i) for i in ids])
             if _is_wanted((e.name, e.n, e.k), n, ks, top_ns)
         }
+        if self.reranked and n > 1 and all(len(self.graded[i].candidates) == n for i in ids):
+            values[RERANKER, n, None] = MetricValues(np.array([self.reranked[i] for i in ids]), "exact", 0.0)
+        return values
 
     def reranker(self, ids: Sequence[str], n: int, *, seed: int) -> MetricValues | str:
         problems = [self.graded[i] for i in ids]
@@ -129,14 +138,16 @@ class ReportedRun(Run):
     estimators: dict[MetricKey, tuple[str, float]]
 
     def sample_sizes(self, ids: Sequence[str]) -> set[int]:
-        return set.intersection(*({n for _, n, _ in self.reported[i]} for i in ids))
+        return set.intersection(*({n for name, n, _ in self.reported[i] if name != RERANKER} for i in ids))
 
     def values(
         self, ids: Sequence[str], n: int, *, ks: Sequence[int], top_ns: Sequence[int], seed: int
     ) -> dict[MetricKey, MetricValues]:
         found = {}
         for key in self.reported[ids[0]]:
-            if key[0] != RERANKER and _is_wanted(key, n, ks, top_ns) and all(key in self.reported[i] for i in ids):
+            if key[0] == CROSS_VALIDATED or not _is_wanted(key, n, ks, top_ns):
+                continue
+            if all(key in self.reported[i] for i in ids):
                 estimator, error = self.estimators.get(key, (None, None))
                 is_complete = len(ids) == len(self.problems)
                 values = np.array([self.reported[i][key] for i in ids])
@@ -144,7 +155,7 @@ class ReportedRun(Run):
         return found
 
     def reranker(self, ids: Sequence[str], n: int, *, seed: int) -> MetricValues | str:
-        key = RERANKER, n, None
+        key = CROSS_VALIDATED, n, None
         values = np.array([self.reported[i].get(key, np.nan) for i in ids])
         if np.isnan(values).all():
             return f"The learned reranker is left out: the report {self.name} has none."
@@ -159,23 +170,29 @@ def graded_run(
     name: str,
     graded: Graded,
     *,
+    reranker: MeasuredReranker,
     settings: dict[str, Any],
     warnings: Sequence[str] = (),
     files: Sequence[dict[str, Any]] = (),
     reading: InputSummary | None = None,
 ) -> Run:
-    """A run from graded samples; warnings about the samples are added to those given."""
+    """A run from graded samples; warnings about the samples are added to those given.
+
+    Args:
+        reranker: the result of `scoring_reranker`.
+    """
     by_id = {p.problem.id: p for p in graded.problems}
     smallest = min(len(p.candidates) for p in graded.problems)
     return GradedRun(
         name=name,
         problems={i: p.problem for i, p in by_id.items()},
         settings=settings,
-        warnings=(*warnings, *caveats(graded, smallest)),
+        warnings=(*warnings, *caveats(graded, smallest), *filter(None, [reranker.note])),
         files=tuple(files),
         reading=reading,
         graded=by_id,
         greedy=dict(zip(by_id, graded.greedy, strict=True)),
+        reranked={i: value for e in reranker.estimates for i, value in zip(by_id, e.values.tolist(), strict=True)},
     )
 
 
@@ -222,7 +239,20 @@ def reported_run(name: str, path: Path) -> Run:
         raise InputError(f"{path} is empty. Run `quorum report` again.")
     run = ReportedRun(name=name, problems=problems, settings={}, reported=reported, selected=selected, estimators={})
     summary = path.with_name(REPORT)
-    return _with_summary(run, summary) if summary.is_file() else run
+    return _migrated(_with_summary(run, summary) if summary.is_file() else run)
+
+
+def _migrated(run: ReportedRun) -> ReportedRun:
+    """Stored reports may call the cross-validated reranker `reranker`. Only that one has a value for one sample."""
+    keys = {key for values in run.reported.values() for key in values if key[0] == RERANKER}
+    if (RERANKER, 1, None) not in keys:
+        return run
+    renamed: dict[MetricKey, MetricKey] = {key: (CROSS_VALIDATED, key[1], None) for key in keys}
+    return replace(
+        run,
+        reported={i: {renamed.get(key, key): x for key, x in values.items()} for i, values in run.reported.items()},
+        estimators={renamed.get(key, key): estimator for key, estimator in run.estimators.items()},
+    )
 
 
 def _is_wanted(key: MetricKey, n: int, ks: Sequence[int], top_ns: Sequence[int]) -> bool:
@@ -306,7 +336,7 @@ def _by_metric(values: Sequence[_Value]) -> dict[MetricKey, float]:
     return found
 
 
-def _with_summary(run: ReportedRun, path: Path) -> Run:
+def _with_summary(run: ReportedRun, path: Path) -> ReportedRun:
     """The run with the settings, warnings, files and estimators in report.json."""
     try:
         summary = _Summary.model_validate_json(path.read_bytes())

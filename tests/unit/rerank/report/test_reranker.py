@@ -36,7 +36,7 @@ def test_the_reranker_is_in_the_headline_the_numbers_and_the_chart(report: Sampl
     report.save(tmp_path)
     page = (tmp_path / "report.html").read_text()
     assert "<dt>Learned reranker</dt><dd>100.0%" in page
-    assert "Reranker 100.0%" in page
+    assert "Reranker.CV 100.0%" in page
     assert "has more votes, but all 35 of its solutions" in page
     assert 'id="figure-tokens"' in page
     assert "`--stop race` would take about" in str(report)
@@ -45,12 +45,12 @@ def test_the_reranker_is_in_the_headline_the_numbers_and_the_chart(report: Sampl
 def test_each_point_of_its_curve_sees_only_its_subset(report: SampleReport) -> None:
     """It finds a right answer if the subset has one, so it reaches Pass@n and no more."""
     curves = {curve.name: [point.value for point in curve.points] for curve in report.curves}
-    assert curves["reranker"] == pytest.approx(curves["pass"], abs=0.04)
-    assert curves["reranker"][0] == curves["pass"][0]
+    assert curves["reranker.cv"] == pytest.approx(curves["pass"], abs=0.04)
+    assert curves["reranker.cv"][0] == curves["pass"][0]
 
 
 def test_its_p_value_is_adjusted_with_the_others(report: SampleReport) -> None:
-    (found,) = [c for c in report.comparisons if c.a == "reranker"]
+    (found,) = [c for c in report.comparisons if c.a == "reranker.cv"]
     assert {c.num_comparisons for c in report.comparisons} == {3}
     assert found.p_adjusted > found.p_value
 
@@ -68,7 +68,7 @@ def test_says_why_it_is_left_out(size: tuple[int, int], why: str) -> None:
         assert "The learned reranker is left out" in str(found)
         assert why in str(found)
     with pytest.raises(quorum.InputError, match=why):
-        quorum.compare(rows, rows, strategy="reranker")
+        quorum.compare(rows, rows, strategy="reranker.cv")
 
 
 @pytest.mark.slow
@@ -77,8 +77,8 @@ def test_compares_the_rerankers_of_two_runs(report: SampleReport, tmp_path: Path
     plain = sums(30, 50, tells=False)
     found = quorum.compare(tmp_path, plain).to_pandas()
     assert found.loc["Maj1@50", "difference"] == 0
-    assert (found.loc["Reranker@50", "a_value"], found.loc["Reranker@50", "verdict"]) == (1, "better")
-    assert quorum.compare(report, report, n=3, strategy="reranker").metrics[0].a_value > 0.7
+    assert (found.loc["Reranker.CV@50", "a_value"], found.loc["Reranker.CV@50", "verdict"]) == (1, "better")
+    assert quorum.compare(report, report, n=3, strategy="reranker.cv").metrics[0].a_value > 0.7
 
 
 def test_a_large_file_is_measured_on_some_problems(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -86,13 +86,13 @@ def test_a_large_file_is_measured_on_some_problems(tmp_path: Path, monkeypatch: 
     found = quorum.report(sums(130, 4))
     assert "measured on 100 of 130 problems" in str(found)
     values = {metric.name: metric.value for metric in found.metrics}
-    assert values["reranker"] == pytest.approx(min(1, values["maj1"] + found.reranker.points))
+    assert values["reranker.cv"] == pytest.approx(min(1, values["maj1"] + found.reranker.points))
     found.save(tmp_path)
     lines = map(json.loads, (tmp_path / "per_problem.jsonl").read_text().splitlines())
-    assert sum(any(value["name"] == "reranker" for value in line["values"]) for line in lines) == 100
+    assert sum(any(value["name"] == "reranker.cv" for value in line["values"]) for line in lines) == 100
     compared = quorum.compare(tmp_path, found)
     assert "compared on 100 of the problems" in str(compared)
-    assert compared.to_pandas().loc["Reranker@4", "difference"] == 0
+    assert compared.to_pandas().loc["Reranker.CV@4", "difference"] == 0
 
 
 def test_says_what_the_other_convention_for_unfinished_reasoning_would_give() -> None:

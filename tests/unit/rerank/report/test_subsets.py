@@ -55,8 +55,8 @@ def test_a_comparison_shows_the_reranker_as_the_reports_do(monkeypatch):
     report = quorum.report(sums(131, 4, tells=False))
     compared = quorum.compare(report, report)
     assert "compared on 100 of the problems" in str(compared)
-    in_report = report.to_pandas().loc["Reranker@4", "value"]
-    assert compared.to_pandas().loc["Reranker@4", "a_value"] == pytest.approx(in_report)
+    in_report = report.to_pandas().loc["Reranker.CV@4", "value"]
+    assert compared.to_pandas().loc["Reranker.CV@4", "a_value"] == pytest.approx(in_report)
 
 
 def test_failures_of_programs_add_up():
