@@ -29,9 +29,9 @@ Key = tuple[float | None, str]  # a training step and a problem's id
 
 
 class ReferenceJoin:
-    """Gives rows the expected answers of a file, in place of their own, and counts the problems that have none.
+    """Gives rows the expected answers of a file, in place of their own, and its questions if they lack them.
 
-    Close it in the end.
+    Counts the problems without a match. Close it in the end.
 
     Raises:
         InputError: the file cannot be read, or gives an id different answers.
@@ -60,7 +60,10 @@ class ReferenceJoin:
         key = step_of(row), row.id
         if key not in self._matches or (key in self._unchecked and row.problem):
             self._look_up(key, row)
-        answer, own = self._matches[key].answer, row.expected_answer
+        match = self._matches[key]
+        if match.question:
+            row = row.model_copy(update={"problem": match.question})  # the rules for grading depend on it
+        answer, own = match.answer, row.expected_answer
         if answer is None or answer == own:
             return row
         if own and row.id not in self._replaced and not is_correct(own, problem=row.problem, expected=answer):

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
-from quorum.answers import cluster, is_correct
+from quorum.answers import cluster, has_choices, is_correct
 from quorum.answers.extract import extract_answer
 from quorum.errors import QuorumError
 from quorum.types import Problem
@@ -30,12 +30,14 @@ class Match:
 
     Attributes:
         answer, way: the expected answer, and BY_QUESTION or BY_ID; None if there is no match.
+        question: as the references ask it, if the samples lack it or its choices.
         conflict: different answers that the references give to its question.
         other_question: what the references ask under its id, if that is something else.
     """
 
     answer: str | None = None
     way: str | None = None
+    question: str = ""
     conflict: tuple[str, ...] = ()
     other_question: str = ""
 
@@ -88,7 +90,9 @@ class References:
             return Match(answers[0], BY_QUESTION)
         query = "SELECT question, answer FROM problems WHERE id = ? ORDER BY rowid"
         question, answer = self._db.execute(query, [_plain_id(problem_id)]).fetchone() or ("", None)
-        if answer is not None and (not tokens or not question or _asks(prompt, question, answer)):
+        if answer is not None and (not tokens or _adds_choices(_normalized(question), prompt)):
+            return Match(answer, BY_ID, question)
+        if answer is not None and (not question or _asks(prompt, _normalized(question), answer)):
             return Match(answer, BY_ID)
         return Match(conflict=tuple(answers), other_question=question)
 
@@ -134,8 +138,8 @@ def _entries(problems: Iterable[Problem]) -> Iterator[tuple[str | int | None, ..
     for problem in problems:
         if problem.expected_answer is None:
             continue
-        question = _normalized(problem.text).strip()
-        tokens = _tokens(question)
+        question = problem.text.strip()
+        tokens = _tokens(_normalized(question))
         keys = (hash(tokens), hash(tokens[:PREFIX])) if tokens else (None, None)
         yield _plain_id(problem.id), problem.expected_answer, question, *keys, len(tokens)
 
@@ -173,6 +177,10 @@ def _is_example(before: str, after: str, answers: Sequence[str]) -> bool:
         return True
     stated = (extract_answer(line, last_number=False) for line in lines[:-1])
     return any(is_correct(found, problem="", expected=answer) for found in stated if found for answer in answers)
+
+
+def _adds_choices(question: str, prompt: str) -> bool:
+    return question.startswith(prompt.strip()) and has_choices(question) and not has_choices(prompt)
 
 
 def _asks(prompt: str, question: str, answer: str) -> bool:

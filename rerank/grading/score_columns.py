@@ -2,12 +2,17 @@
 
 import math
 import re
+import shlex
+from collections.abc import Sequence
 from dataclasses import dataclass
 
+from quorum.reranking.display.markup import code
 from quorum.samples.rows import Row
 
 NUM_SEARCHED = 50  # rows in which the columns are looked for
-SCORE_NAME = re.compile(r"score|reward|verifier|confidence|(?<![a-z])[po]?rm(?![a-z])", re.IGNORECASE)
+SCORE_NAME = re.compile(
+    r"score|reward|verifier|confidence|(?<![a-z])[po]?rm(?![a-z])|step_?(?:prob|value)", re.IGNORECASE
+)
 _NO_SCORE = re.compile(r"\.(?:acc\w*|\w*(?:correct|match|prediction|explanation|name|_id))$|metadata", re.IGNORECASE)
 
 
@@ -18,10 +23,13 @@ class _Values:
     are_numbers: bool = True
     are_probabilities: bool = True
     differ_within_problems: bool = False
+    are_steps: bool = False
     last: tuple[str, float] | None = None  # a problem's id, and a number
 
     def add(self, problem_id: str, value: object) -> None:
-        for part in value if isinstance(value, list | tuple) else [value]:
+        parts = value if isinstance(value, list | tuple) else [value]
+        self.are_steps |= len(parts) > 1
+        for part in parts:
             if part is None:
                 continue
             number = _number(part)
@@ -66,5 +74,12 @@ class ScoreColumns:
         options: dict[str, tuple[str, ...]] = {}
         for name in sorted(usable, key=lambda name: not usable[name].differ_within_problems):
             transform = () if usable[name].are_probabilities else ("--score-transform", "sigmoid")
-            options[name] = ("--score", name, *transform)
+            steps = ("--step-score", "min") if usable[name].are_steps else ()
+            options[name] = ("--score", name, *steps, *transform)
         return options
+
+
+def advice_on_score(options: Sequence[str]) -> str:
+    """Suggest options of `ScoreColumns.options`."""
+    name, written = code(options[1]), code(shlex.join(options), 1_000)
+    return f"No column was read as scores. If {name} holds a verifier's scores, add {written}."

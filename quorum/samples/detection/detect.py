@@ -10,7 +10,7 @@ from typing import Any
 from quorum.errors import IN_MEMORY, InputError, RowError, unknown
 from quorum.samples.detection.impossible import check_guess
 from quorum.samples.detection.inference import readings
-from quorum.samples.detection.known_names import MIN_ANSWERS, Found, named_columns
+from quorum.samples.detection.known_names import MIN_ANSWERS, OPEN, Found, named_columns
 from quorum.samples.detection.plain_tables import MAX_ADVICE, PlainTable, Unclear
 from quorum.samples.detection.roles import is_gold
 from quorum.samples.detection.tables import (
@@ -29,6 +29,7 @@ from quorum.samples.detection.view import MAX_ROWS, Head
 from quorum.samples.detection.warning_signs import other_accuracy, stated_accuracies
 from quorum.samples.fields.columns import LISTED, NAMES, RUN_FIELDS, column_named
 from quorum.samples.fields.parse import Raw, parse_object, shown_keys
+from quorum.samples.fields.paths import scope_of
 from quorum.samples.importers import named, tool_of
 from quorum.samples.importers.table import TableLayout
 from quorum.samples.rows import OUT_OF_RANGE, ReadOptions, Row
@@ -248,6 +249,8 @@ class Detector:
             if list(tables) == [""]:
                 places = "The file is one table, so leave out --records"
             raise ValueError(f"there are no records at `{shown_keys([options.records])}`. {places}")
+        if _has_outer_reference(value, tables, given):
+            return None
         if together and all(_is_one_problem(records, given) for records in tables.values()):
             return table_at(value, together)
         if len(tables) > 1:
@@ -305,6 +308,22 @@ def _can_be_graded(records: Records, given: Mapping[str, str], *, is_problem: bo
     if is_problem and not any(c and is_gold(c) and c.num_distinct > MIN_ANSWERS for c in references):
         return False
     return any(reading.hits and _is_problem_level(reading.columns) for reading in found[:1])
+
+
+def _has_outer_reference(value: Mapping[str, Any], tables: Tables, given: Mapping[str, str]) -> bool:
+    """Whether the tables hold samples of one problem, whose expected answer stands beside them."""
+    outer = {field: name for field, name in given.items() if field == "expected_answer"}
+    try:
+        reference = named_columns(Head([value]), outer).get("expected_answer")
+    except ValueError:
+        return False
+    if reference is None or scope_of(reference.path) or not reference.filled:
+        return False
+    if not outer and reference.names[0] in OPEN[:2]:  # as in `"correct": 7`
+        return False
+    inner = [named_columns(Head(records[:AHEAD]), {}) for records in tables.values()]
+    has_own = any("expected_answer" in found and is_gold(found["expected_answer"]) for found in inner)
+    return not has_own and all(found["problem"].num_distinct <= 1 for found in inner if "problem" in found)
 
 
 def _is_one_problem(records: Records, given: Mapping[str, str]) -> bool:

@@ -33,6 +33,7 @@ from quorum.samples.detection.roles import (
     is_graded,
     is_of_another_stage,
     is_reward,
+    is_second_solution,
     may_be_own_answers,
     points_by_name,
     rivals_of_reference,
@@ -263,7 +264,7 @@ class _Solutions:
         elif own and any(c.prose and c.is_named(QUESTION) and not scope_of(c.path) for c in self.others):
             columns = [c for c in columns if c.path[: len(own)] != own or is_gold(c) or not is_from_model(c)]
         columns = rivals_of_reference(columns, self.named.get("expected_answer"))
-        columns = [c for c in columns if not repeats(c, self.column)]
+        columns = [c for c in columns if not (repeats(c, self.column) or covers(c.path, self.column.path))]
         columns.sort(key=lambda column: (not is_gold(column), not column.is_named(ANSWER)))
         return columns[:MAX_REFERENCES]
 
@@ -400,9 +401,11 @@ class _Solutions:
         return Guess(columns, points, fit.hits, is_supported=fit.is_related)
 
     def _may_be_no_reference(self, fit: Fit, problem: Column | None) -> bool:
-        """Whether a column without a telling name may be a rating or a count, or extracted from the solutions."""
+        """Whether a column without a telling name may be a rating or a count, or come from the model too."""
         if fit.has_name or fit.is_known:
             return False
+        if is_second_solution(fit.reference, self.column):
+            return True
         is_answer = fit.reference.is_named(ANSWER)
         is_evident = self.field == "generation" and (fit.is_varied or self.marked > 0.5)
         if not (is_answer or is_evident or self.is_known or (fit.is_related and self.column.is_named(ANSWER))):

@@ -162,6 +162,10 @@ def _solutions(head: Head, taken: Mapping[str, Steps]) -> dict[str, Steps]:
     for column in _by_name(WORKED, outer)[:1] if problems else ():
         if column.varies_within(head.column(problems[0].path, scope_of(column.path))) and not has_parts(column):
             return {"generation": column.path}
+    for column in _by_name(NAMES["predicted_answer"], columns) if "predicted_answer" not in taken else ():
+        has_texts = any(other.prose and _is_beside(column, [other]) for other in columns)
+        if column.filled and column.path[1:-1] == (ELEMENTS,) and not has_texts:  # a list of samples without texts
+            return {"predicted_answer": column.path}
     return {"generation": choices[0].path} if choices else {}
 
 
@@ -222,9 +226,14 @@ def _candidates(head: Head, scope: Steps, field: str, found: Found) -> list[Colu
         homes = [found[name].path[:-1] for name in ("problem", "expected_answer") if name in found and field == "id"]
         homes = [scope, *(home for home in homes if scope_of(home))]
         columns = [c for c in columns if not c.depth or c.path[:-1] in homes or c.path[:-2] == scope != ()]
-    if "generation" in found and found["generation"].names[0] in STEPS:
+    if "generation" in found and found["generation"].names[0] in STEPS and not _lists_steps(found["generation"]):
         columns = [column for column in columns if "label" not in column.names]  # they are about steps
     return [column for column in columns if not column.is_mixed and _FITS[field](column, found)]
+
+
+def _lists_steps(solutions: Column) -> bool:
+    """Whether a column `steps` has several solutions, each a list of its steps."""
+    return solutions.path[-1] == ELEMENTS and not solutions.is_scalar
 
 
 def _is_composed_reference(column: Column) -> bool:

@@ -7,8 +7,15 @@ from typing import Any
 from quorum.answers import cluster, extract_answer, is_correct
 from quorum.answers.extract import reference_answer
 from quorum.samples.detection.inference import MAX_CHARS, NUM_GRADED, TAIL_CHARS
-from quorum.samples.detection.known_names import JUDGE, MIN_ANSWERS, Found, has_parts
-from quorum.samples.detection.roles import can_be_answers, can_be_solutions, is_flag, is_gold, is_of_another_stage
+from quorum.samples.detection.known_names import JUDGE, MIN_ANSWERS, MODEL, Found, has_parts
+from quorum.samples.detection.roles import (
+    ANSWER,
+    can_be_answers,
+    can_be_solutions,
+    is_flag,
+    is_gold,
+    is_of_another_stage,
+)
 from quorum.samples.detection.view import Column, Head, share
 from quorum.samples.fields.paths import ELEMENTS, samples_in, scope_of, value_at
 from quorum.samples.importers.table import as_solution
@@ -70,25 +77,29 @@ def unread_samples(head: Head, found: Found) -> Column | None:
     lists = [c for c in inner if not (JUDGE.search(c.name.lower()) or _TURNS.search(c.name.lower()))]
     columns = [c for c in lists if c.prose >= 0.5 and c.is_long and can_be_solutions(c)]
     columns += [c for c in lists if scope_of(c.path)[-1] == ELEMENTS and can_be_answers(c) and not has_parts(c)]
-    for column in columns[:MAX_COLUMNS]:
-        pairs = [(_texts(record, own), _texts(record, column)) for record in head.records[:NUM_RECORDS]]
-        pairs = [(chosen, samples) for chosen, samples in pairs if chosen and samples]
-        if share(len(samples) > len(chosen) for chosen, samples in pairs) <= 0.5:
-            continue
-        if (
-            own.is_long
-            and column.is_long
-            and "greedy" not in own.name.lower()
-            and share(chosen[0] in samples for chosen, samples in pairs) < MIN_ALIKE
-        ):
-            continue
-        votes = [_votes_for(chosen[0], samples[:NUM_SAMPLES]) for chosen, samples in pairs]
-        is_repeated = share(sum(each) > 1 for each in votes) >= MIN_REPEATED and not all(map(all, votes))
-        if not (column.is_long or is_repeated):
-            continue
-        if share(map(any, votes)) >= MIN_ALIKE and share(share(each[:-1]) for each in votes) >= MIN_VOTES:
-            return column
-    return None
+    picks = [found[field] for field in ("generation", "predicted_answer") if field in found]
+    picks = picks if JUDGE.search(own.name.lower()) else [own]  # a verifier may only say which solution it prefers
+    return next((c for c in columns[:MAX_COLUMNS] if any(_is_picked_from(pick, c, head) for pick in picks)), None)
+
+
+def _is_picked_from(own: Column, column: Column, head: Head) -> bool:
+    """Whether a list holds samples, among which the answers in `own` were chosen."""
+    pairs = [(_texts(record, own), _texts(record, column)) for record in head.records[:NUM_RECORDS]]
+    pairs = [(chosen, samples) for chosen, samples in pairs if chosen and samples]
+    if share(len(samples) > len(chosen) for chosen, samples in pairs) <= 0.5:
+        return False
+    votes = [_votes_for(chosen[0], samples[:NUM_SAMPLES]) for chosen, samples in pairs]
+    if share(map(any, votes)) < MIN_ALIKE or share(share(each[:-1]) for each in votes) < MIN_VOTES:
+        return False
+    if not column.is_long:
+        return share(sum(each) > 1 for each in votes) >= MIN_REPEATED and not all(map(all, votes))
+    is_quoted = share(chosen[0] in samples for chosen, samples in pairs) >= MIN_ALIKE
+    if is_quoted or not own.is_long or "greedy" in own.name.lower():
+        return True
+    # The text was written about the samples. These disagree at times, unlike a data set's own solutions.
+    is_named = column.is_named(MODEL) or column.is_named(ANSWER) or JUDGE.search(own.name.lower()) is not None
+    is_marked = share(extract_answer(texts[0][-TAIL_CHARS:], last_number=False) is not None for _, texts in pairs)
+    return is_named and is_marked >= MIN_ALIKE and share(any(each) and not all(each) for each in votes) >= MIN_VOTES
 
 
 def _texts(record: Mapping[str, Any], column: Column) -> list[str]:

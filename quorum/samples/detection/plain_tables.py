@@ -24,7 +24,7 @@ from quorum.samples.detection.roles import is_flag
 from quorum.samples.detection.second_opinion import CrossCheck, SecondOpinion
 from quorum.samples.detection.step_column import named_like_step
 from quorum.samples.detection.trial import Advice, Trial
-from quorum.samples.detection.view import MAX_ROWS, Head, share
+from quorum.samples.detection.view import MAX_ROWS, Column, Head, share
 from quorum.samples.detection.warning_signs import repeated_text, shortened_texts, stray_grades, unlike_answers
 from quorum.samples.fields.parse import shown_keys
 from quorum.samples.fields.paths import ELEMENTS, covers, scope_of
@@ -356,6 +356,9 @@ class PlainTable:
                     choices.insert(0, fields | better[0].fields)
                 if "expected_answer" in reading.columns and not any(self.tried(fields)):  # grades are then optional
                     choices = [{field: name for field, name in fields.items() if field != "symbolic_correct"}]
+                is_open = named.keys() & SOLVING and not self.given.keys() & SOLVING
+                if is_open and (samples := unread_samples(self.head, named)):
+                    choices.insert(0, _with_samples(named, samples))
                 is_supported = reading.is_supported or better is not None
                 offers = (self.tried(choice, is_supported=is_supported) for choice in choices)
                 for tried in (each for offer in offers for each in offer if each.arguments):
@@ -406,11 +409,7 @@ class PlainTable:
         """
         given, notes = self.given if given is None else given, []
         if not self.given.keys() & SOLVING and (samples := unread_samples(self.head, found)):
-            kept: dict[str, str] = {
-                field: found[field].name for field in ("problem", "expected_answer") if field in found
-            }
-            role = "generation" if samples.is_long else "predicted_answer"
-            wider = self._named({**self.given, **kept, role: samples.name})
+            wider = self._named({**self.given, **_with_samples(found, samples)})
             if wider.keys() & GRADING or not self.options.need_answers:
                 own = shown_keys([(found.get("generation") or found["predicted_answer"]).name])
                 notes.append(f"Read the samples from `{shown_keys([samples.name])}`, instead of only `{own}`.")
@@ -430,9 +429,8 @@ class PlainTable:
                 what = "holds only 0 and 1, which may be grades or an evaluator's scores"
                 advice = (self.tried({field: scores.name}) for field in ("symbolic_correct", "reward_model_score"))
                 raise Unclear(f"`{shown_keys([scores.name])}` {what}.", (each for part in advice for each in part))
-        layout = layout_of(
-            self.head, found, ranked_by=None if self.options.score in Row.model_fields else self.options.score
-        )
+        ranked_by = None if self.options.score in Row.model_fields else self.options.score
+        layout = layout_of(self.head, found, ranked_by=ranked_by, is_run=self.is_run)
         others = (c for c in self.head.columns(layout.scope) if not (self.is_run and named_like_step({c.name: 0})))
         if "model" not in given and (setting := setting_of_runs(found, others)):
             values = shown_keys(dict.fromkeys(filter(None, setting.texts)))
@@ -446,6 +444,12 @@ class PlainTable:
         """A sentence with the options for these fields, if they work; otherwise nothing."""
         new = {field: name for field, name in fields.items() if self.given.get(field) != name}
         return "".join(f" {lead}, add {advice.options}." for advice in (self.tried(new) if new else ()))
+
+
+def _with_samples(found: Found, samples: Column) -> dict[str, str]:
+    """The fields that read the same problems with other samples."""
+    kept = {field: found[field].name for field in ("problem", "expected_answer") if field in found}
+    return {**kept, "generation" if samples.is_long else "predicted_answer": samples.name}
 
 
 def _is_read_from_texts(found: Found) -> bool:

@@ -36,6 +36,11 @@ ANSWER = re.compile(r"ans|sol|result|final|答案")
 NO_QUESTION = re.compile("|".join(pattern.pattern for pattern in (MODEL, GOLD, ANSWER, JUDGE)))
 _MEASURE = re.compile(r"accura|(?<![a-z])(?:accs?|rates?|scores|marks?|rewards?)(?![a-z])|similar|confiden|entrop")
 _TRIES = re.compile(r"(?<!file_)(?<!image_)(?:paths|trials)$")
+_MODELS_START = re.compile(
+    r"\W*(?:let(?:'|’| u)s (?:think|solve|break|work)|okay\b|sure\b|certainly\b|alright\b|think>)", re.IGNORECASE
+)
+_OF_A_SAMPLE = re.compile(r"^[qv]$|value$|score|reward|logprob|confidence|visits|tokens|finish_reason|^model$")
+_ORDINAL = re.compile(r"\d+|[a-z]|first|second|third|last|initial|final|revised|refined|old|new|other|alt(?:ernative)?")
 _VOTED = re.compile(r"maj|vot|consen")
 
 
@@ -169,6 +174,17 @@ def can_be_reference(column: Column) -> bool:
     is_other = is_other and not _is_training_target(column)
     is_other = is_other or not (column.is_scalar or column.is_named(ANSWER))
     return is_gold(column) or not (is_other or (column.has_grades and not column.is_named(ANSWER)))
+
+
+def is_second_solution(column: Column, solutions: Column) -> bool:
+    """Whether texts were sampled too: they begin like a model's, are scored, or are named like the solutions' twin."""
+    if column.prose < 0.5:
+        return False
+    begins_like_model = share(_MODELS_START.match(text) is not None for text in column.texts if text) > 0.5
+    has_own_object = len(column.path) > 1 and not any(QUESTION.search(name.lower()) for name in column.siblings)
+    is_scored = has_own_object and any(_OF_A_SAMPLE.search(plain_name(name)) for name in column.siblings)
+    is_twin = all(map(_ORDINAL.fullmatch, words_of(column) ^ words_of(solutions)))
+    return begins_like_model or is_scored or is_twin
 
 
 def rivals_of_reference(columns: list[Column], known: Column | None) -> list[Column]:

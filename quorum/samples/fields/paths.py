@@ -13,10 +13,11 @@ A list or an object that was saved as text, in JSON or by Python's `str`, counts
 
 import itertools
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from quorum.answers import extract_answer
 from quorum.samples.fields.chat import ROLES, is_conversation, last_message
@@ -29,6 +30,7 @@ MAX_PATHS = 2_000
 MAX_NODES = 400  # values at one path that are searched for further paths
 MAX_KEYS = 30  # of an object whose values are alike; with more, the keys are data and not names
 MAX_TUPLE = 8  # elements of a list whose places have meanings, such as [text, score]
+MIN_USUAL = 0.85  # share of such lists that have the usual length, and the usual kind of value at a place
 MAX_SAMPLES = 2_000  # in a list; longer ones hold tokens
 NUM_LISTS, MIN_LENGTHS = 40, 3  # lists that are checked for steps, and the different lengths that these have
 _TAIL_CHARS = 500
@@ -43,6 +45,7 @@ class Each:
     name: str = ""  # empty for a list, or `*`, `response_*`, `gpt-4o,llama`
 
 
+Value = TypeVar("Value")
 Step = str | int | Each
 Steps = tuple[Step, ...]
 ELEMENTS, VALUES = Each(), Each("*")
@@ -172,8 +175,7 @@ def _paths(nodes: list[Any], path: Steps) -> Iterator[Steps]:
     nodes, is_text = _opened(nodes)
     lists = [node for node in nodes if isinstance(node, list)]
     objects = [node for node in nodes if isinstance(node, dict)]
-    has_steps = bool(path) and _STEPS.fullmatch(plain_name(str(path[-1]))) is not None
-    has_steps = has_steps or (bool(path) and _are_steps(lists))
+    has_steps = bool(path) and _has_steps(lists, path)
     num_plain = len(nodes) - len(lists) - len(objects)
     if path and (is_text or not nodes or 2 * num_plain > len(nodes) or (has_steps and lists)):
         yield path
@@ -192,10 +194,19 @@ def _paths(nodes: list[Any], path: Steps) -> Iterator[Steps]:
         yield path
 
 
-def _are_steps(lists: list[list[Any]]) -> bool:
-    """Whether lists of different lengths hold texts of which only the last one marks an answer."""
+def _has_steps(lists: list[list[Any]], path: Steps) -> bool:
+    """Whether each list is one solution, step by step. A column `steps` may also list several solutions of this form."""
     lists = lists[:NUM_LISTS]
-    if len({len(node) for node in lists}) < MIN_LENGTHS or not all(isinstance(v, str) for node in lists for v in node):
+    if _STEPS.fullmatch(plain_name(str(path[-1]))):
+        inner = [part for node in lists for part in node if isinstance(part, list)]
+        return not _end_in_answers(inner[:NUM_LISTS])
+    is_varied = len({len(node) for node in lists}) >= MIN_LENGTHS
+    return (is_varied or path[-1] == ELEMENTS) and _end_in_answers(lists)
+
+
+def _end_in_answers(lists: list[list[Any]]) -> bool:
+    """Whether lists hold texts of which only the last one marks an answer."""
+    if not all(isinstance(value, str) for node in lists for value in node):
         return False
     last = [_marks_answer(node[-1]) for node in lists if len(node) > 1]
     others = [_marks_answer(node[place]) for node in lists if len(node) > 1 for place in (0, (len(node) - 1) // 2)]
@@ -236,10 +247,24 @@ def _below(nodes: list[Any], step: Step) -> list[Any]:
 
 
 def _list_steps(lists: list[list[Any]]) -> Sequence[Step]:
-    kinds = {tuple(map(_kind, node[: MAX_TUPLE + 1])) for node in lists}
-    (first, *others) = kinds
-    is_tuple = len(lists) > 1 and not others and len(first) <= MAX_TUPLE and len(set(first) - {type(None)}) > 1
-    return range(len(first)) if is_tuple and set(first) != {str, dict} else [ELEMENTS]
+    """The places of lists that are tuples, such as `[answer, tokens]`, and else the step to all elements.
+
+    Each place of a tuple has its own kind of value. Null fits any place, and a few tuples may be faulty.
+    """
+    size = _usual([len(node) for node in lists])
+    if len(lists) < 2 or size is None or size > MAX_TUPLE:
+        return [ELEMENTS]
+    places = zip(*(node for node in lists if len(node) == size), strict=True)
+    filled = ([_kind(value) for value in place if value is not None] for place in places)
+    kinds = {_usual(place) for place in filled if place}
+    is_tuple = len(kinds) > 1 and None not in kinds and kinds != {str, dict}
+    return range(size) if is_tuple else [ELEMENTS]
+
+
+def _usual(values: Sequence[Value]) -> Value | None:
+    """The value that nearly all have; None if there is none."""
+    ((value, count),) = Counter(values).most_common(1)
+    return value if count >= MIN_USUAL * len(values) else None
 
 
 def _kind(value: Any) -> type:

@@ -135,6 +135,7 @@ class TableLayout:
     Attributes:
         columns: field -> path. The solutions, or else the predicted answers, decide which samples a record has.
         numbers: name -> path of further numbers about a sample, such as a second score.
+        rewards: name -> path of rewards with a number for each token or turn, which are added up.
         has_bare_numbers: whether a solution may be a number, as it always may in a spreadsheet.
         has_bare_answers: whether the solutions are mere answers, so that a word on its own is an answer too.
         has_prompts: whether the solutions begin with their prompts, which are then left out.
@@ -145,6 +146,7 @@ class TableLayout:
 
     columns: Mapping[str, Steps]
     numbers: Mapping[str, Steps] = field(default_factory=dict)
+    rewards: Mapping[str, Steps] = field(default_factory=dict)
     has_bare_numbers: bool = False
     has_bare_answers: bool = False
     has_prompts: bool = False
@@ -218,6 +220,8 @@ class TableLayout:
             value, is_own = value_at(sample, path)
             if is_own and value is not None:
                 fields[name] = _number(value)
+        for name, path in self.rewards.items():
+            fields[name] = _total(_number(value_at(sample, path)[0]))
         for name, path in self.columns.items():
             value, is_own = value_at(sample, path)
             if name in PER_SAMPLE and not is_own and value is not None:
@@ -279,12 +283,17 @@ def _has_context(record: TableRecord) -> bool:
 
 def _number(value: Any) -> Any:
     """The number in a cell of a CSV file. Other values stay the same."""
+    value = from_text(value) if isinstance(value, str) else value
     if isinstance(value, list):
         return tuple(value)  # of steps, and kept, unlike other lists
     try:
         return (int(value) if value.isdecimal() else float(str(as_number(value)))) if isinstance(value, str) else value
     except ValueError:
         return value
+
+
+def _total(value: Any) -> Any:
+    return math.fsum(part for part in value if isinstance(part, int | float)) if isinstance(value, tuple) else value
 
 
 def _row(record: TableRecord, problem_id: str, sample: int, origin: Origin) -> Fields:
