@@ -71,6 +71,10 @@ _ASKS_LIST = re.compile(r"\bseparated by commas\b|\b(?:find|enter|list) all\b", 
 _ASKS_TOTAL = re.compile(r"\b(?:how many|what is|sum|product|largest|smallest|average)\b", re.IGNORECASE)
 _ASKS_ONE = re.compile(r"\b(?:enter|give) only one\b|, not both\b", re.IGNORECASE)
 _OR = re.compile(r"\bor\b")
+SOLUTIONS = (
+    *("solution", "worked_solution", "full_solution", "reference_solution", "gold_solution", "gt_solution"),
+    *("rationale", "explanation"),
+)
 _CALCULATOR = re.compile(r"<<[^<>]*>>")
 
 
@@ -171,11 +175,19 @@ def _story(body: str, question: str) -> str:
     return f"{body}{period} {question}"
 
 
-def _any(record: ProblemRecord) -> ProblemFields:
-    """Any record with a question and an answer under one of their usual names; see `quorum.samples.fields.columns`."""
+def problem_columns(record: ProblemRecord) -> dict[str, str]:
+    """Row field -> the record's column for it, by the usual names; see `quorum.samples.fields.columns`."""
     columns = list(filled_columns(record))
     found = {field: column_named(NAMES[field], columns) for field in ("problem", "expected_answer", "id")}
-    if found["problem"] is None:
+    texts = [column for column, value in record.items() if isinstance(value, str) and value]
+    found |= {"solution": column_named(SOLUTIONS, texts), "program": column_named(["program"], texts)}
+    return {field: column for field, column in found.items() if column is not None}
+
+
+def _any(record: ProblemRecord) -> ProblemFields:
+    """Any record with a question and an answer under one of their usual names."""
+    found = problem_columns(record)
+    if "problem" not in found:
         if (empty := column_named(NAMES["problem"], list(record))) is not None:
             raise ValueError(f"`{empty}` is empty. Fill in the question, or delete the row")
         fields = shown_keys(record) or "no fields"
@@ -183,7 +195,7 @@ def _any(record: ProblemRecord) -> ProblemFields:
             f"no question under any of the names {', '.join(NAMES['problem'])}; got {fields}. To name another "
             "field, run `quorum data FILE --field problem=NAME`"
         )
-    return mapped(record, {field: column for field, column in found.items() if column is not None})
+    return mapped(record, found)
 
 
 def mapped(record: ProblemRecord, mapping: Mapping[str, str]) -> ProblemFields:

@@ -12,7 +12,8 @@ import os
 import secrets
 import shutil
 import tempfile
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from contextvars import ContextVar
 from pathlib import Path
 from typing import BinaryIO, cast
 
@@ -20,6 +21,8 @@ from quorum.errors import InputError, QuorumError
 
 UNFINISHED = ".part"  # suffix of what is still being written or deleted
 _OPEN_FILES = ("/dev/stdout", "/dev/stderr", "/dev/fd/", "/proc/")  # links to files that the shell has opened
+# Gets each complete file and the name that it is about to take, and may refuse; see `quorum.runs.outputs`.
+BEFORE_RENAME = ContextVar[Callable[[Path, Path], None] | None]("before_rename", default=None)
 
 
 def write_lines(lines: Iterable[str], file: BinaryIO) -> int:
@@ -196,6 +199,8 @@ def _replacing(path: Path, unfinished: Path) -> Iterator[BinaryIO]:
             yield file
             file.flush()
             os.fsync(file.fileno())
+            if (before_rename := BEFORE_RENAME.get()) is not None:
+                before_rename(name, path)
             os.replace(name, path)  # before closing the file, which unlocks it
         sync_folder(path.parent)
     except BaseException:
