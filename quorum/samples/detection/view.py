@@ -84,7 +84,8 @@ class Column:
     def siblings(self) -> list[str]:
         """The keys of the object around the first value."""
         around = (value_at(sample, self.path[:-1])[0] for sample in self._samples)
-        return next((list(map(str, node)) for node in around if isinstance(node, dict)), [])
+        nodes = (node for each in around for node in (each if isinstance(each, list) else [each]))
+        return next((list(map(str, node)) for node in nodes if isinstance(node, dict)), [])
 
     def is_named(self, pattern: re.Pattern[str]) -> bool:
         return any(pattern.search(name) for name in self.names)

@@ -195,7 +195,7 @@ def _paths(nodes: list[Any], path: Steps) -> Iterator[Steps]:
 
 
 def _has_steps(lists: list[list[Any]], path: Steps) -> bool:
-    """Whether each list is one solution, step by step. A column `steps` may also list several solutions of this form."""
+    """Whether each list is one solution, step by step. A column `steps` may also list several such solutions."""
     lists = lists[:NUM_LISTS]
     if _STEPS.fullmatch(plain_name(str(path[-1]))):
         inner = [part for node in lists for part in node if isinstance(part, list)]

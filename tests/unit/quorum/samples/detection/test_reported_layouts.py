@@ -119,6 +119,9 @@ def test_other_lists_of_texts_do_not_replace_the_response(save, name, is_right):
 
 SECOND_SOLUTIONS = {
     "a search": lambda a, b: {"sub": {"answer_text": a, "value": 0.5}, "direct": {"answer_text": b, "value": 0.3}},
+    "a trace": lambda a, b: {
+        "trace": {"1": {"subanswer": {"text": a, "value": 0.5}}, "2": {"direct_answer": {"text": b, "value": 0.3}}}
+    },
     "twins": lambda a, b: {"first_answer": a, "second_answer": b},
     "numbers": lambda a, b: {"answer_1": a, "answer_2": b},
     "a model's start": lambda a, b: {"response": a, "direct_answer": f"Let's think step by step. {b}"},
