@@ -39,6 +39,7 @@ def follow_run(rows: RunRows, last: GradedSamples, *, min_samples: int, page_byt
 
     steps, left_out = _graded_steps(rows, last, min_samples=min_samples, seed=seed)
     notes = [note for note in last.counts.notes if note.endswith(POOLING)]
+    notes += [rows.note] if rows.note else []
     notes += [f"Over all steps, left out {counted(number, 'problem')} {why}." for why, number in left_out.items()]
     check = RewardCheck.of(steps, rows)
     progress = training_progress(steps, rows, check, source=" ".join(notes), seed=seed)

@@ -17,12 +17,15 @@ from quorum.samples.detection.plain_tables import MAX_BAD
 from quorum.samples.detection.trial import RecordReader, UnclearFile
 from quorum.samples.fields.parse import SAME_NAMES, Raw, field_error, parse_object, shown, shown_keys
 from quorum.samples.formats.archives import Archives
+from quorum.samples.formats.contents import Contents, contents_of
 from quorum.samples.formats.sources import STDIN, data_files, raw_records, unpacked
-from quorum.samples.importers.base import Numbering, Origin, Place
+from quorum.samples.importers.base import Fields, Numbering, Origin, Place
 from quorum.samples.importers.canonical import CANONICAL
 from quorum.samples.importers.nemo_skills import NEMO_SKILLS, check_same_problem, ends_early, group_of, seed_of
 from quorum.samples.importers.table import TableLayout
+from quorum.samples.importers.trainers import TRL, VERL
 from quorum.samples.key_table import KeyTable, Seen
+from quorum.samples.open_reasoning import OpenReasoning
 from quorum.samples.rank_scores import score_fields, with_score_fields
 from quorum.samples.rows import (
     DEFAULT_OPTIONS,
@@ -37,7 +40,9 @@ from quorum.samples.rows import (
 from quorum.samples.steps import Steps, step_of, without_run_fields
 
 Records = Callable[[Path], Iterator[tuple[int, Raw]]]  # file to its records, each with its line
+Mend = Callable[[Fields, Mapping[str, Any]], Fields]  # corrects a row, given its record
 MAX_TRIED_BYTES, MAX_TRIED_ROWS = 32 << 20, 50_000  # of a file with a bad row, to see whether skipping helps
+FAILED = "Rollouts that failed or were dropped are left out: {:,}."
 NO_SAMPLE = "Skipped the {} record, which has none of the columns that the others have."
 
 
@@ -274,9 +279,11 @@ class _Reader:
         self._keeps_scores = transform is TRANSFORMS[None]
         self._shared = defaultdict[float | None, Numbering](Numbering)  # by all files, for each step
         self._raw_records = records
+        self._num_failed = 0
 
     def rows(self, files: list[Path], *, one_step: bool = False) -> Iterator[tuple[Row, Place]]:
-        steps = Steps(files, self._options.fields or {}, one_step=one_step)
+        steps = Steps(files, self._options.fields or {}, one_step=one_step, work=self._options.records)
+        open_reasoning = OpenReasoning(files, self._contents)
         groups: dict[Path, list[Path]] = {}
         for path in files:
             groups.setdefault(group_of(path), []).append(path)
@@ -285,11 +292,13 @@ class _Reader:
                 yield from self._seed_files(group, steps)
             else:
                 for path in group:
-                    yield from self._file(path, steps)
+                    yield from self._file(path, steps, open_reasoning)
         steps.finish(self._counts)
+        if self._num_failed:
+            self._counts.add_notes([FAILED.format(self._num_failed)])
         self._counts.has_step_scores = self._chosen_scores.has_seen_steps
 
-    def _file(self, path: Path, steps: Steps) -> Iterator[tuple[Row, Place]]:
+    def _file(self, path: Path, steps: Steps, open_reasoning: OpenReasoning) -> Iterator[tuple[Row, Place]]:
         records = steps.open(path, self._records(path))
         found = (self._detect_run if steps.is_run else self._detect)(path, records)
         if steps.column is None:  # the records may be a table inside the file's only object
@@ -302,6 +311,7 @@ class _Reader:
             self._counts.layouts.append(importer.names)
             self._counts.unread_columns = self._counts.unread_columns or list(importer.unread)
         numbering = cache(lambda step: Numbering(samples=self._shared[step].samples, ids=self._shared[step].ids))
+        mend = partial(open_reasoning, is_run=steps.is_run or importer is VERL or importer is TRL)
         held: RowError | None = None  # about a record without samples, which may be the last one
         for number, (line, raw) in enumerate(itertools.chain(found.ahead, records)):
             if held is not None:
@@ -310,7 +320,7 @@ class _Reader:
             step = steps.of(raw)
             origin = Origin(path, line, number, self._scores, numbering(step))
             try:
-                rows = self._converted(raw, importer, origin)
+                rows = self._converted(raw, importer, origin, None if importer is CANONICAL else mend)
             except RowError as error:
                 is_foreign = _is_foreign(raw, importer, error)
                 self._counts.add_record(0 if is_foreign else None)
@@ -321,7 +331,8 @@ class _Reader:
                 else:
                     self._counts.add_notes([NO_SAMPLE.format("first")])
             else:
-                if not rows or steps.accepts(step, (path, line)):
+                self._num_failed += origin.num_failed
+                if not rows or (steps.is_wanted(rows[0]) and steps.accepts(step, (path, line))):
                     self._counts.add_record(len(rows))
                     for row in steps.marked(rows, step, origin):
                         yield row, (path, line)
@@ -362,7 +373,9 @@ class _Reader:
                         self._counts.add_record(1)
                         yield steps.marked([row], step, origin)[0], (path, line)
 
-    def _converted(self, raw: Raw, importer: RecordReader | None, origin: Origin) -> list[Row]:
+    def _converted(
+        self, raw: Raw, importer: RecordReader | None, origin: Origin, mend: Mend | None = None
+    ) -> list[Row]:
         """All rows of a record. One bad sample makes the whole record bad."""
         columns = importer.names if isinstance(importer, TableLayout) else SAME_NAMES
         try:
@@ -371,7 +384,10 @@ class _Reader:
             record = parse_object(raw, origin.path, origin.line, remedy=REMEDY)
             if importer is None:
                 raise ValueError(f"the first {AHEAD} rows are unreadable, so the format is unknown")
-            rows = (Row.model_validate(with_score_fields(fields)) for fields in importer.convert(record, origin))
+            samples = importer.convert(record, origin)
+            if mend is not None:
+                samples = (mend(fields, record) for fields in samples)
+            rows = (Row.model_validate(with_score_fields(fields)) for fields in samples)
             return [self._with_chosen_score(row) for row in rows]
         except ValidationError as error:
             raise field_error(error, origin.path, origin.line, remedy=REMEDY, columns=columns) from error
@@ -405,6 +421,11 @@ class _Reader:
             return
         if is_empty:
             self._reject(RowError(path, 1, "the file is empty. Leave it out."))
+
+    def _contents(self, path: Path) -> Contents:
+        """What the first records of a file hold. A pipe can be read only once, so nothing is known about it."""
+        is_pipe = path == STDIN or (path.exists() and not path.is_file())
+        return Contents() if is_pipe else contents_of(path, lambda _: (each for each in self._raw_records(path)))
 
     def _importer_of(self, path: Path) -> RecordReader | None:
         """The importer for a file; None if its first records are unreadable, which reading reports later."""

@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from quorum.errors import InputError, NeedsOption, RowError, place_of
+from quorum.errors import InputError, NeedsOption, RowError, place_of, unknown
 from quorum.samples.detection.detect import AHEAD, Numbered
 from quorum.samples.detection.known_names import NONE
 from quorum.samples.detection.step_column import holds_steps, named_like_step
@@ -19,6 +19,7 @@ from quorum.samples.importers.base import Origin, Place
 from quorum.samples.rows import ReadCounts, ReadOptions, Row
 
 STEP = "training_step"  # the field of a row
+WORK, TRAINING, HELD_OUT = "work", "train", "eval"  # the field that tells these two kinds of a run's samples apart
 POOLING = "If these are no training steps, pool them with --field step=none."  # ends the note on their source
 MAX_LISTED = 8
 
@@ -26,6 +27,12 @@ MAX_LISTED = 8
 def step_of(row: Row) -> float | None:
     step = (row.model_extra or {}).get(STEP)
     return None if step is None else parse_step(step)
+
+
+def work_of(row: Row) -> str | None:
+    """Whether a sample of a run was drawn for TRAINING or on HELD_OUT problems; None if the log does not say."""
+    work = (row.model_extra or {}).get(WORK)
+    return work if work in (TRAINING, HELD_OUT) else None
 
 
 def without_run_fields(options: ReadOptions) -> ReadOptions:
@@ -40,12 +47,16 @@ class Steps:
     Args:
         fields: of the user. `step` is a column, the number of the only step to read, or "none".
         one_step: refuse several steps. Otherwise, rows get the field `STEP`.
+        work: the kind of samples to read, if a log has those of TRAINING and HELD_OUT ones.
 
     Attributes:
         column: with the steps of the current file.
     """
 
-    def __init__(self, files: Sequence[Path], fields: Mapping[str, str], *, one_step: bool) -> None:
+    def __init__(
+        self, files: Sequence[Path], fields: Mapping[str, str], *, one_step: bool, work: str | None = None
+    ) -> None:
+        self._work, self._works = work, set[str]()
         given = fields.get("step", "")
         self.is_off, self._one_step = given == NONE, one_step
         self._chosen = parse_step(given) if given[:1].isdecimal() else None
@@ -110,6 +121,14 @@ class Steps:
             return step == self._chosen
         return not self._one_step or len(self._places) == 1
 
+    def is_wanted(self, row: Row) -> bool:
+        """Note the kind of a sample, and tell whether it is the one that the user chose."""
+        work = work_of(row)
+        if work is None:
+            return True
+        self._works.add(work)
+        return self._work in (None, work)
+
     def marked(self, rows: list[Row], step: float | None, origin: Origin) -> list[Row]:
         """The rows with their step. Pooled rows that had one get new numbers, since each step counts from 0."""
         if step is not None:
@@ -121,6 +140,7 @@ class Steps:
 
     def finish(self, counts: ReadCounts) -> None:
         """Note where the steps came from. Raises InputError if they are not what the caller or the user asked for."""
+        self._check_work()
         steps, source = sorted(step for step in self._places if step is not None), " and ".join(self._sources)
         listed = ", ".join(map(str, steps)) if len(steps) <= MAX_LISTED else f"{steps[0]} to {steps[-1]}"
         if self._chosen is not None:
@@ -144,6 +164,16 @@ class Steps:
             counts.add_notes([f"Read {len(steps):,} steps ({listed}) from {source}. {POOLING}"])
         elif self._mixed_note and not steps:
             counts.add_notes([self._mixed_note])
+
+    def _check_work(self) -> None:
+        if self._work is not None and self._works and self._work not in self._works:
+            raise unknown("--records", self._work, sorted(self._works))
+        if self._work is None and len(self._works) > 1 and self._one_step:
+            raise NeedsOption(
+                f"the run has samples of training problems and of held-out ones. Choose with --records {TRAINING} or "
+                f"--records {HELD_OUT}.",
+                ("--records", HELD_OUT),
+            )
 
     def _source(self, step: float, path: Path) -> str:
         if self.column:

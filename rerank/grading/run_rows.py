@@ -12,11 +12,12 @@ from pathlib import Path
 from statistics import median
 from typing import BinaryIO
 
+from quorum.reranking.display.numbers import counted
 from quorum.samples.detection.step_column import REWARD_NAMES
 from quorum.samples.fields.columns import column_named, plain_name
 from quorum.samples.importers.trainers import reward_columns
 from quorum.samples.rows import Row
-from quorum.samples.steps import STEP, step_of
+from quorum.samples.steps import HELD_OUT, STEP, TRAINING, step_of, work_of
 from quorum.samples.write import naming, unnamed_file
 
 REWARD, POSITION = "reward", "position"  # columns of the candidates of `RunRows.of_step`
@@ -45,6 +46,7 @@ class RunRows(contextlib.ExitStack):
         reward_field: of the rows; None if they have no reward.
         is_reward_named: whether the user named it.
         summed: the fields that TRL's importer added up to the reward.
+        note: on the samples that were left out, if a log has held-out ones next to those of training.
     """
 
     _file: BinaryIO
@@ -57,7 +59,9 @@ class RunRows(contextlib.ExitStack):
         self._may_be_sum = not self.is_reward_named
         self._named_parts: dict[str, None] = {}
         self._steps: dict[float, _Step] = {}
-        self._num_described = 0
+        self._held_out: dict[float, _Step] = {}
+        self._num_described = self._num_other = 0
+        self.note: str | None = None
 
     @property
     def steps(self) -> list[float]:
@@ -94,7 +98,7 @@ class RunRows(contextlib.ExitStack):
     @property
     def num_earlier(self) -> int:
         """Rows that were stored, but are not among those of `last_step`."""
-        return sum(len(step.positions) for step in self._steps.values()) - self._num_described
+        return sum(len(step.positions) for step in self._steps.values()) + self._num_other - self._num_described
 
     def last_step(self, rows: Iterable[Row]) -> Iterator[Row]:
         """Store the rows that have a step, and yield those of the `described_steps`. Others pass through."""
@@ -109,6 +113,7 @@ class RunRows(contextlib.ExitStack):
                 elif row.id in ids_without_step or len(ids_without_step) < self._limit:
                     ids_without_step.add(row.id)
                     yield row
+        self._choose_work()
         for row in self._described_rows():
             self._num_described += 1
             yield row
@@ -126,6 +131,15 @@ class RunRows(contextlib.ExitStack):
         self._file.seek(position)
         return Row.model_validate_json(self._file.readline())
 
+    def _choose_work(self) -> None:
+        """Follow the held-out samples, unless only those of training have several steps."""
+        is_held_out = len(self._held_out) > 1 or len(self._steps) <= len(self._held_out)
+        self._steps, other = (self._held_out, self._steps) if is_held_out else (self._steps, self._held_out)
+        self._num_other = sum(len(step.positions) for step in other.values())
+        if other:
+            kind, name = ("training", TRAINING) if is_held_out else ("held-out", HELD_OUT)
+            self.note = f"Left out {counted(self._num_other, f'{kind} sample')}. To follow these, add --records {name}."
+
     def _described_rows(self) -> Iterator[Row]:
         """Each problem at the last of these steps that has it, so that steps never vote together."""
         seen_problems, seen_ids = set[int](), set[str]()
@@ -139,10 +153,11 @@ class RunRows(contextlib.ExitStack):
             seen_ids.update(problems)
 
     def _store(self, rows: Iterable[Row], step: float) -> None:
-        if not self._steps:
+        if not self._steps and not self._held_out:
             self._file = self.enter_context(unnamed_file(None))
-        stored = self._steps.setdefault(step, _Step())
         for row in rows:
+            steps = self._held_out if work_of(row) == HELD_OUT else self._steps
+            stored = steps.get(step) or steps.setdefault(step, _Step())
             if row.id not in stored.problems:
                 if len(stored.problems) == self._limit:
                     continue

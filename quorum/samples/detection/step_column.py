@@ -6,11 +6,12 @@ from typing import Any
 
 from quorum.answers import extract_answer
 from quorum.samples.detection.view import share
-from quorum.samples.fields.columns import NAMES, column_named
+from quorum.samples.fields.columns import NAMES, column_named, value_of
 from quorum.samples.formats.contents import REWARDS
 from quorum.samples.formats.step_names import parse_step
 
 CERTAIN = ("training_step", "global_step", "global_steps", "train_step", "checkpoint_step", "checkpoint", "ckpt")
+NESTED = "run.work.step"  # prime-rl's
 WITH_REWARDS = ("iteration", "iter", "epoch")  # without a reward, these count the repeats of an evaluation
 REWARD_NAMES = ("reward", "total_reward", "rewards", "score", "scores")
 MAX_LINES = 30  # of a solution
@@ -21,6 +22,8 @@ Records = Sequence[Mapping[str, Any]]
 
 def named_like_step(record: Mapping[str, Any]) -> str | None:
     """The column that may hold the step, by its name alone."""
+    if value_of(record, NESTED) is not None:
+        return NESTED
     names = [str(name) for name, value in record.items() if not isinstance(value, list | dict)]
     if _has_reward(record):
         return column_named((*CERTAIN, "step", *WITH_REWARDS), names)
@@ -29,6 +32,8 @@ def named_like_step(record: Mapping[str, Any]) -> str | None:
 
 def holds_steps(column: str, records: Records) -> bool:
     """Whether the values of a column in the first records of a file are training steps."""
+    if column == NESTED:
+        return True
     records = [record for record in records if parse_step(record.get(column)) is not None]
     if not records:
         return False

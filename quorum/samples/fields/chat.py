@@ -11,6 +11,7 @@ from quorum.samples.fields.columns import TEXT, column_named
 
 QUESTIONER, SOLVER = ("user", "human"), ("assistant", "gpt", "model", "bot")  # roles
 ROLES = ("user", "assistant")  # our names for the two
+REASONING = ("reasoning_content", "thinking", "thinking_content")  # kept apart from the reply
 
 # The user's turn in the templates of ChatML (Qwen), Llama 3, Gemma, DeepSeek and Mistral.
 _USER_TURN = re.compile(
@@ -62,6 +63,21 @@ def solution_text(value: object) -> object:
     return value
 
 
+def reasoning_text(value: object) -> str | None:
+    """What the model thought, if a message, or the last replies of a chat, keep that beside their content."""
+    messages = [value]
+    if isinstance(value, list) and is_conversation(value):
+        messages = [message for message in _after_question(value) if _role(message) in SOLVER]
+    objects = (message.get("message", message) for message in messages if isinstance(message, Mapping))
+    texts = (_reasoning(message) for message in objects if isinstance(message, Mapping) and _role(message))
+    return "\n".join(filter(None, texts)) or None
+
+
+def _reasoning(message: Mapping[str, Any]) -> str:
+    texts = (message.get(name) for name in (*REASONING, "reasoning"))
+    return next((text for text in texts if text and isinstance(text, str)), "")
+
+
 def last_message(messages: Sequence[object], side: object) -> object:
     """The text of the user's last message, or of the model's last one after it; None if there is none.
 
@@ -70,8 +86,12 @@ def last_message(messages: Sequence[object], side: object) -> object:
     """
     if side == "user":
         return _last_message(messages, QUESTIONER)
+    return _last_message(_after_question(messages), SOLVER)
+
+
+def _after_question(messages: Sequence[object]) -> Sequence[object]:
     asked = max((i for i, message in enumerate(messages) if _role(message) in QUESTIONER), default=0)
-    return _last_message(messages[asked:], SOLVER)
+    return messages[asked:]
 
 
 def responses_text(output: Sequence[object]) -> str:

@@ -7,8 +7,9 @@ from collections.abc import Callable, Generator, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from quorum.answers.finding.thinking import opens_thinking, solution_span
 from quorum.errors import InputError
-from quorum.samples.fields.columns import NAMES, plain_name
+from quorum.samples.fields.columns import NAMES, TEXT, plain_name
 from quorum.samples.fields.parse import Raw, parse_object
 
 MAX_RECORDS = 100
@@ -16,6 +17,7 @@ MAX_CELLS = 20_000
 MIN_WORDS = 3  # of a text; fewer may be a name or a path
 REWARDS = ("reward", "total_reward", "rewards", "advantage")
 _SOLUTIONS = frozenset((*NAMES["generation"], *NAMES["predicted_answer"]))
+_REPLIES = frozenset((*NAMES["generation"], *TEXT))
 _CHATS = frozenset(("messages", "conversations"))  # may hold the reply
 _PROBLEMS = frozenset(NAMES["problem"]) - _CHATS
 _REFERENCES = frozenset(NAMES["expected_answer"]) - {"correct"}
@@ -32,11 +34,14 @@ class Contents:
         may_have_solutions: False only if nothing can be a solution, an answer or a grade.
             An unreadable file may have some, so that its reader says why.
         problems, references: the texts under their usual names.
+        num_opening, num_closing: replies that open a block of reasoning, and those that only close one.
     """
 
     may_have_solutions: bool = False
     has_reward: bool = False
     has_step_column: bool = False
+    num_opening: int = 0
+    num_closing: int = 0
     problems: set[str] = field(default_factory=set)
     references: list[str] = field(default_factory=list)
 
@@ -71,6 +76,10 @@ def contents_of(path: Path, records: Records) -> Contents:
                 found.problems.add(value)
         elif _may_be_solution(name, value, is_in_table=is_in_table):
             found.may_have_solutions = True
+            if name in _REPLIES and opens_thinking(value):
+                found.num_opening += 1
+            elif name in _REPLIES and solution_span(value)[0] > 0:
+                found.num_closing += 1
     return found
 
 
@@ -92,7 +101,7 @@ def _cells(value: object, name: str, *, is_in_table: bool) -> Iterator[tuple[str
         if value["role"] == "user":
             yield name, str(value.get("content")), is_in_table
     elif isinstance(value, dict):
-        for key, part in value.items():
+        for key, part in value.items() if value.get("role") != "system" else ():
             yield from _cells(part, name if name in REWARDS else plain_name(str(key)), is_in_table=is_in_table)
     elif isinstance(value, list):
         if value and isinstance(value[0], int | float):  # such as the ids of tokens

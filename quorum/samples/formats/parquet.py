@@ -7,6 +7,8 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from quorum.errors import InputError, RowError
+from quorum.samples.fields.chat import is_conversation
+from quorum.samples.fields.parse import from_text
 from quorum.samples.rows import Row
 
 REST = "_rest"  # a column of JSON with everything that the other columns cannot hold
@@ -24,7 +26,7 @@ def read_parquet(path: Path, stream: BinaryIO) -> Iterator[tuple[int, dict[str, 
             for batch in file.iter_batches(batch_size=READ_ROWS):
                 for record in batch.to_pylist():
                     number += 1
-                    yield number, _fields(record) if REST in record else record
+                    yield number, _fields(record) if REST in record else _with_messages(record)
     except (ArrowInvalid, OSError) as error:
         raise RowError(path, number + 1, f"the Parquet file is damaged ({error}). Write it again.") from error
 
@@ -44,9 +46,18 @@ def read_arrow(path: Path, stream: BinaryIO) -> Iterator[tuple[int, dict[str, An
                 for start in range(0, batch.num_rows, READ_ROWS):
                     for record in batch.slice(start, READ_ROWS).to_pylist():
                         number += 1
-                        yield number, record
+                        yield number, _with_messages(record)
     except (ArrowInvalid, OSError) as error:
         raise RowError(path, number + 1, f"the Arrow file is damaged ({error}). Write it again.") from error
+
+
+def _with_messages(record: dict[str, Any]) -> dict[str, Any]:
+    """Parse chats whose messages are JSON texts, as the datasets library stores them if their keys differ."""
+    for name, value in record.items():
+        if isinstance(value, list) and value and all(isinstance(part, str) and part.startswith("{") for part in value):
+            messages = list(map(from_text, value))
+            record[name] = messages if is_conversation(messages) else value
+    return record
 
 
 def write_parquet(rows: Iterable[Row], file: BinaryIO) -> int:

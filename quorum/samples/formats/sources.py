@@ -37,9 +37,15 @@ _HEAD_BYTES = 8192  # of a file, which tell its format
 _DELIMITED, _ARROW = {".csv", ".tsv"}, {".arrow", ".feather"}
 SHEETS = _DELIMITED | {".xlsx"}
 _SUFFIXES = {".jsonl", ".ndjson", ".json", ".yaml", ".yml", ".parquet", ".eval"} | SHEETS | _ARROW
+_STREAM = ("monitors", "file", "traces", "stream")  # where prime-rl writes its episodes
+_PICKLES = (".pt", ".pth", ".pkl", ".pickle")
+_NO_PICKLES = (
+    "Quorum opens no pickles, such as slime's rollouts, because they can run code. Save the samples as JSON Lines with "
+    "`step`, `prompt`, `response`, `label` and `reward`."
+)
 _HIDDEN = (".", "~$")  # as macOS and Excel leave them
 _UNORDERED = {".parquet", ".eval", ".xlsx", *_ARROW}  # formats that are not read from start to end
-_GZIP, _PARQUET, _BOM = b"\x1f\x8b", b"PAR1", b"\xef\xbb\xbf"
+_GZIP, _ZSTANDARD, _PARQUET, _BOM = b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"PAR1", b"\xef\xbb\xbf"
 _UTF_16 = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _NO_RECORD = re.compile(rb"\s*(?:```\s*\w*|#.*|//.*)?\s*", re.DOTALL)  # empty, a comment, or a fence of Markdown
 _LFS_POINTER = b"version https://git-lfs.github.com/spec/"
@@ -113,11 +119,18 @@ def _files_of(path: Path, *, may_choose: bool) -> Selection:
             f"{path}: the folder has no data files, and its subfolders name no training steps. Name those to read, "
             f"such as {' or '.join(places[:MAX_PLACES])}"
         )
-    raise InputError(f"{path}: the folder has no data files ({', '.join(sorted(_SUFFIXES))}, optionally .gz).")
+    if any(file.suffix in _PICKLES for file in _files_below(path)):
+        raise InputError(f"{path}: the folder has no data files. {_NO_PICKLES}")
+    raise InputError(f"{path}: the folder has no data files ({', '.join(sorted(_SUFFIXES))}, optionally .gz or .zst).")
 
 
 def _trainer_samples(folder: Path) -> list[Path]:
-    """The samples in the output folder of `train self-training`, or of TRL once it holds the model's own files."""
+    """The samples in the output folder of `train self-training`, of prime-rl, or of TRL beside its model."""
+    for stream in (folder.joinpath(*_STREAM[start:]) for start in range(len(_STREAM))):
+        chunks = sorted(filter(_is_data, stream.glob("[0-9]*.jsonl*")), reverse=True)
+        by_number = {file.name.partition(".")[0]: file for file in chunks}  # one that is being packed has two files
+        if by_number:
+            return sorted(by_number.values())
     if (folder / "analysis.json").is_file():
         for split, name in itertools.product(("test", "validation"), ("graded", "samples")):
             if files := sorted(folder.glob(f"stages/{split}-*/{name}.jsonl")):
@@ -180,7 +193,7 @@ def unpacked(paths: list[Path], archives: Archives) -> list[Path]:
 
 def kind_of(path: Path) -> str:
     """The suffix that names the format: `.jsonl` for `a.jsonl.gz`."""
-    return Path(path.stem if path.suffix == ".gz" else path.name).suffix.lower()
+    return Path(path.stem if path.suffix in (".gz", ".zst") else path.name).suffix.lower()
 
 
 def raw_records(path: Path, archives: Archives | None = None) -> Generator[tuple[int, Raw], None, None]:
@@ -217,6 +230,8 @@ def _records(path: Path, stream: BinaryIO) -> Iterator[tuple[int, Raw]]:
     if head.startswith(_LFS_POINTER):
         fix = f'Fetch the data with: git lfs pull --include "{path.name}"'
         raise RowError(path, 1, f"the file is a pointer of Git LFS, not the data. {fix}")
+    if kind in _PICKLES:
+        raise RowError(path, 1, _NO_PICKLES)
     if head.startswith(_PARQUET):
         return read_parquet(path, stream)
     if kind == ".eval":
@@ -279,10 +294,20 @@ def _opened(path: Path, archives: Archives | None) -> Iterator[BinaryIO]:
             else:
                 file = sys.stdin.buffer if path == STDIN else stack.enter_context(path.open("rb", BUFFER_BYTES))
             assert isinstance(file, io.BufferedReader | io.BufferedRandom)
-            is_gzip = file.peek(2).startswith(_GZIP)
+            head = file.peek(len(_ZSTANDARD))
         except OSError as error:
             raise InputError(f"{path}: cannot read the file: {error.strerror}") from error
-        yield cast(BinaryIO, stack.enter_context(gzip.GzipFile(fileobj=file))) if is_gzip else file
+        if head.startswith(_GZIP):
+            yield cast(BinaryIO, stack.enter_context(gzip.GzipFile(fileobj=file)))
+        elif head.startswith(_ZSTANDARD):
+            from pyarrow import CompressedInputStream, PythonFile
+
+            try:
+                yield io.BufferedReader(CompressedInputStream(PythonFile(file, "r"), "zstd"), BUFFER_BYTES)
+            except OSError as error:
+                raise RowError(path, 1, f"the file is cut off or damaged ({error}). Copy it again.") from error
+        else:
+            yield file
 
 
 def _json_lines(path: Path, stream: BinaryIO) -> Iterator[tuple[int, Raw]]:

@@ -8,11 +8,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any, Generic, TypeVar
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
 from quorum.answers import Grade, grade
 from quorum.answers.extract import reference_answer
-from quorum.samples.fields.chat import question_text
+from quorum.samples.fields.chat import question_text, reasoning_text, solution_text
 from quorum.samples.fields.columns import GRADE_WORDS
 from quorum.samples.formats.sources import SHEETS, kind_of
 from quorum.samples.rows import ScoreConverter
@@ -67,6 +67,8 @@ def _identifier(value: object) -> object:
 
 
 Question = Annotated[str, BeforeValidator(_question_text)]
+Solution = Annotated[str, BeforeValidator(lambda value: solution_text(value) or "")]
+Reasoning = Annotated[str | None, BeforeValidator(reasoning_text), Field(validation_alias="completion")]
 Answer = Annotated[str | None, BeforeValidator(_answer_text)]
 Identifier = Annotated[str | None, BeforeValidator(_identifier)]
 Steps = list[float | None]  # one score per step; null where the scorer failed
@@ -129,6 +131,7 @@ class Origin:
         path, line: place of the record; lines count from 1.
         number: index of the record in its file, from 0. The same problem has the same number in all seed files.
         scores: converts the tool's scores to P(correct).
+        num_failed: rollouts of the record that the importer left out, because the model never finished them.
     """
 
     path: Path
@@ -136,6 +139,7 @@ class Origin:
     number: int
     scores: ScoreConverter
     numbering: Numbering
+    num_failed: int = 0
 
     def problem_id(self, given: str | None, text: str) -> str:
         """The tool's own id if there is one; otherwise the first 12 hex digits of the text's SHA-256.

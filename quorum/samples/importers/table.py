@@ -13,7 +13,15 @@ from quorum.answers import cluster, extract_answer
 from quorum.answers.finding.endings import has_open_brace
 from quorum.answers.finding.phrases import value_in_sentence
 from quorum.answers.finding.thinking import without_prompt
-from quorum.samples.fields.chat import options_of, prompt_length, question_text, solution_text, with_options
+from quorum.samples.fields.chat import (
+    REASONING,
+    options_of,
+    prompt_length,
+    question_text,
+    reasoning_text,
+    solution_text,
+    with_options,
+)
 from quorum.samples.fields.columns import INDEX, NAMES, REWARDS, are_grades, column_named
 from quorum.samples.fields.parse import from_text, shown_keys
 from quorum.samples.fields.paths import Sample, Steps, samples_in, scope_of, spelled, value_at
@@ -38,7 +46,6 @@ DATA_SETS = ("dataset", "data_source", "dataset_name", "benchmark", "subset", "t
 _IMAGES = ("image", "images", "image_path", "image_file", "image_url", "img", "img_path")
 CONTEXTS = (*_IMAGES, "table", "passage", "context")
 UNNUMBERED = 100_000  # first number of samples that lack one in a table with numbers, as failed requests do
-REASONING = ("reasoning_content", "thinking", "thinking_content")  # kept apart from the reply
 MAX_PART = 100  # characters of an answer in a list
 _WORDS = re.compile(r"[A-Za-z]{2,30}(?:[ -][A-Za-z]{2,30})?")
 _MARKED = re.compile(r"\s*(?:####|<answer>|(?:the |my |final )*answer\b|A:)", re.IGNORECASE)
@@ -244,11 +251,19 @@ class TableLayout:
             fields["generation"] = text if (reply := without_prompt(text)) is text else reply.lstrip()
         if self.has_bare_answers and _is_answer_in_words(fields):
             fields["predicted_answer"] = fields["generation"]
-        if "reasoning" not in fields and (key := column_named(REASONING, fields)) and isinstance(fields[key], str):
-            fields["reasoning"] = fields[key]
+        if "reasoning" not in fields and (reasoning := self._reasoning(sample, fields)) is not None:
+            fields["reasoning"] = reasoning
         if self.scope and (found := options_of(self._around_problem(sample))):
             fields["options"] = found[0]
         return fields
+
+    def _reasoning(self, sample: Sample, fields: Fields) -> str | None:
+        """What the model thought, in a column of its own or in the message that holds the solution."""
+        text = fields.get(column_named(REASONING, fields) or "")
+        if isinstance(text, str):
+            return text
+        path = self.columns.get("generation", ())
+        return reasoning_text(value_at(sample, path[:-1])[0]) if path[-1:] in (("assistant",), ("content",)) else None
 
     def _around_problem(self, sample: Sample) -> Mapping[str, Any]:
         node = value_at(sample, self.columns.get("problem", ())[:-1])[0]

@@ -7,14 +7,10 @@ import math
 import re
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
-from typing import Annotated, Any
+from typing import Any
 
-from pydantic import AliasPath, BeforeValidator, Field
-
-from quorum.answers.extract import final_marker, opens_thinking, split_thinking
-from quorum.samples.fields.chat import solution_text
 from quorum.samples.fields.columns import NAMES, column_named, plain_name
-from quorum.samples.importers.base import Fields, Importer, Origin, Question, Record, Rows, present
+from quorum.samples.importers.base import Fields, Importer, Origin, Question, Reasoning, Record, Rows, Solution, present
 from quorum.samples.importers.table import as_text
 from quorum.samples.rows import Row
 
@@ -28,27 +24,24 @@ _MEASURE = re.compile(
 _FORM = re.compile(r"format|xml|(?<![a-z])tags?(?![a-z])")
 _CORRECTNESS = (re.compile(r"correct|(?<![a-z])acc"), re.compile(r"answer|equation|exact"))  # the clearer one first
 _ROLLOUT = re.compile(r"_\d+_\d+\Z")  # verl adds the numbers of the sample and its turn to a prompt's `uid`
-Solution = Annotated[str, BeforeValidator(lambda value: solution_text(value) or "")]
 
 
 class VerlRecord(Record):
     input: Question
-    whole_prompt: Any = Field(validation_alias=AliasPath("input"))
     output: Solution
     score: float | None
 
 
 class TrlRecord(Record):
     prompt: Question
-    whole_prompt: Any = Field(validation_alias=AliasPath("prompt"))
     completion: Solution
+    reasoning: Reasoning
 
 
 def verl_rows(record: VerlRecord, origin: Origin) -> Rows:
     """Some reward functions also return `acc`, the grade. In validation logs, only `reward` has the length penalty."""
     extra = record.model_extra or {}
-    solution = _with_open_reasoning(record.output, record.whole_prompt)
-    row = _row(record.input, solution, extra, origin, correctness=extra.get("acc", record.score))
+    row = _row(record.input, record.output, extra, origin, correctness=extra.get("acc", record.score))
     reward = extra["reward"] if isinstance(extra.get("reward"), int | float) else record.score
     yield row | present(score=record.score, reward=reward)
 
@@ -58,10 +51,9 @@ def trl_rows(record: TrlRecord, origin: Origin) -> Rows:
     extra = record.model_extra or {}
     columns = reward_columns(extra)
     grader = columns[0] if len(columns) == 1 else correctness_column(columns)
-    solution = _with_open_reasoning(record.completion, record.whole_prompt)
-    row = _row(record.prompt, solution, extra, origin, correctness=extra.get(grader or ""))
+    row = _row(record.prompt, record.completion, extra, origin, correctness=extra.get(grader or ""))
     rewards = [extra[name] for name in columns if math.isfinite(extra[name])]
-    yield present(reward=math.fsum(rewards) if rewards else None) | row
+    yield present(reward=math.fsum(rewards) if rewards else None, reasoning=record.reasoning) | row
 
 
 def reward_columns(record: Mapping[str, Any]) -> list[str]:
@@ -83,14 +75,6 @@ def correctness_column(columns: Iterable[str]) -> str | None:
 
 def is_about_form(column: str) -> bool:
     return _FORM.search(plain_name(column)) is not None
-
-
-def _with_open_reasoning(solution: str, prompt: object) -> str:
-    """If the prompt ends in `<think>` and the reply never closes it, the reply is unfinished reasoning."""
-    if not solution or not isinstance(prompt, str) or final_marker(prompt) != "opens":
-        return solution
-    _, after_reasoning = split_thinking(solution, is_open=True)
-    return solution if after_reasoning or opens_thinking(solution) else f"<think>{solution}"
 
 
 def _row(problem: str, solution: str, extra: Mapping[str, Any], origin: Origin, *, correctness: object) -> Fields:

@@ -1,17 +1,19 @@
-"""verifiers: `results.jsonl` of `vf-eval` and `prime eval`, and `traces.jsonl` from version 0.2 on."""
+"""verifiers: `results.jsonl` of `vf-eval` and `prime eval`, and from version 0.2 on its and prime-rl's episodes."""
 
-from typing import Annotated, Any
+from typing import Any
 
-from pydantic import BeforeValidator, Field
+from pydantic import AliasPath, Field
 
-from quorum.samples.fields.chat import solution_text
+from quorum.samples.fields.chat import reasoning_text, solution_text
 from quorum.samples.importers.base import (
     Answer,
     Importer,
     Origin,
     Question,
+    Reasoning,
     Record,
     Rows,
+    Solution,
     present,
     text_id,
 )
@@ -19,9 +21,11 @@ from quorum.samples.importers.base import (
 
 class RolloutRecord(Record):
     prompt: Question
-    completion: Annotated[str, BeforeValidator(lambda messages: solution_text(messages) or "")]
+    completion: Solution
+    reasoning: Reasoning
     answer: Answer = None
     is_truncated: bool = False
+    error: Any = None
 
 
 def rollout_rows(record: RolloutRecord, origin: Origin) -> Rows:
@@ -29,6 +33,9 @@ def rollout_rows(record: RolloutRecord, origin: Origin) -> Rows:
 
     The reward keeps its name. It may add up several things and knows the answer, so it is neither a grade nor a score.
     """
+    if record.error:
+        origin.num_failed += 1
+        return
     problem_id = text_id(record.prompt)
     yield {
         **present(
@@ -36,6 +43,7 @@ def rollout_rows(record: RolloutRecord, origin: Origin) -> Rows:
             sample=origin.next_sample(problem_id),
             problem=record.prompt,
             generation=record.completion,
+            reasoning=record.reasoning,
             expected_answer=record.answer,
             finish_reason="length" if record.is_truncated else None,
         ),
@@ -62,32 +70,65 @@ class Reward(Record):
     weight: float = 1.0
 
 
-class Trace(Record):
+class Call(Record):
+    finish_reason: str | None = None
+
+
+class Outcome(Record):
+    """How a trace or an episode ended. `errors` also lists those of attempts that were repeated with success."""
+
+    ok: bool | None = None
+    errors: list[Any] = Field(default_factory=list)
+    dropped: str | None = None  # why trainers leave it out
+
+    @property
+    def has_failed(self) -> bool:
+        is_ok = not self.errors if self.ok is None else self.ok
+        return not is_ok or self.dropped is not None
+
+
+class Trace(Outcome):
     task: Task
     nodes: list[Node] = Field(default_factory=list)
+    calls: list[Call] = Field(default_factory=list)
     rewards: dict[str, Reward | None] = Field(default_factory=dict)
 
 
-class EpisodeRecord(Record):
+class EpisodeRecord(Outcome):
     task: Task
     traces: list[Trace]
+    work: str | None = Field(default=None, validation_alias=AliasPath("run", "work", "type"))
 
 
 def episode_rows(record: EpisodeRecord, origin: Origin) -> Rows:
-    """Yield one row per agent that worked on the task itself, which leaves out judges."""
+    """Yield one row per agent that worked on the task itself, which leaves out judges.
+
+    A rollout that failed, as after a provider's timeout, says nothing about the model.
+    """
     question = record.task.data.prompt
     problem_id = text_id(question)
-    for trace in record.traces:
-        if trace.task.data.prompt == question:
-            rewards = [reward for reward in trace.rewards.values() if reward]
-            yield present(
-                id=problem_id,
-                sample=origin.next_sample(problem_id),
-                problem=question,
-                generation=solution_text([node.message for node in trace.nodes if node.sampled]) or "",
-                expected_answer=record.task.data.answer,
-                reward=sum(reward.score * reward.weight for reward in rewards) if rewards else None,
-            )
+    traces = [trace for trace in record.traces if trace.task.data.prompt == question]
+    if record.has_failed:
+        origin.num_failed += len(traces) or 1
+        return
+    for trace in traces:
+        if trace.has_failed:
+            origin.num_failed += 1
+            continue
+        rewards = [reward for reward in trace.rewards.values() if reward]
+        replies = [node.message for node in trace.nodes if node.sampled]
+        is_cut_off = bool(trace.calls) and trace.calls[-1].finish_reason == "length"
+        yield present(
+            id=problem_id,
+            sample=origin.next_sample(problem_id),
+            problem=question,
+            generation=solution_text(replies) or "",
+            reasoning=reasoning_text(replies),
+            expected_answer=record.task.data.answer,
+            finish_reason="length" if is_cut_off else None,
+            reward=sum(reward.score * reward.weight for reward in rewards) if rewards else None,
+            work=record.work,
+        )
 
 
 VERIFIERS = Importer(
