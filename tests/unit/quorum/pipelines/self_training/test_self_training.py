@@ -144,7 +144,7 @@ def test_models_learn_the_prompt_that_their_samples_are_drawn_with(fields: dict[
 
 
 def test_a_model_that_was_trained_here_keeps_its_prompt(tmp_path: Path) -> None:
-    write_card(ModelCard(kind="generator", prompt=PROMPTS["solution"]), tmp_path)
+    save_tiny_model(tmp_path, card=ModelCard(kind="generator", prompt=PROMPTS["solution"]))
     (_, first) = planned(recipe(rounds=1, model=str(tmp_path), training={"chat": True, "run": {"max_steps": 1}}))
     assert isinstance(first.model, Stage)
     assert first.model.settings["prompt"] in {"solution", PROMPTS["solution"]}
@@ -169,7 +169,7 @@ def test_a_chat_model_keeps_its_template(tmp_path: Path) -> None:
 
 
 def test_refuses_a_prompt_that_the_base_model_would_ignore(tmp_path: Path) -> None:
-    write_card(ModelCard(kind="generator"), tmp_path)
+    save_tiny_model(tmp_path, card=ModelCard(kind="generator"))
     with pytest.raises(InputError, match=r"sampling\.system: the base model keeps the prompt"):
         train(recipe(model=str(tmp_path), sampling={"system": "Be brief."}), tmp_path / "run")
 
