@@ -151,3 +151,9 @@ class EvaluatorRecipe(TrainingRecipe):
         if self.loss.mle and self.loss.mle_on == "references" and self.data.references is None:
             raise ValueError("`loss.mle` learns reference solutions: set `data.references`, or `loss.mle_on: samples`")
         return self
+
+    @property
+    def solution_files(self) -> tuple[Path, ...]:
+        """The files of problems whose reference solutions the evaluator reads."""
+        references = () if self.data.references is None else (self.data.references,)
+        return (*references, *(self.warmup.paths if self.warmup else ()))

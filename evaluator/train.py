@@ -31,6 +31,7 @@ from quorum.training.engine import learning_rate
 from quorum.training.examples import steps_between
 from quorum.training.models import model_source
 from quorum.training.preflight import preflight
+from quorum.training.problem_files import describe_columns
 from quorum.training.processes import Process
 from quorum.training.run_folder import RunFolder, TrainingLog, TrainingState, run_training, seed_step
 from quorum.training.session import (
@@ -91,6 +92,8 @@ def _prepare(recipe: EvaluatorRecipe, folder: RunFolder, process: Process) -> Ev
     replies = training_tokens(recipe.model.from_, tokenizer) if recipe.activated_lora else None
     prompt = PROGRAM_VERDICT if recipe.program_results else DEFAULT_VERDICT
     verdict = replies or VerdictTokens(tokenizer, audit_labels(tokenizer, prompt), prompt)
+    for path in recipe.solution_files:
+        process.say(describe_columns(path, "solution"))
     data = load_training_data(recipe)
     base = starting_model(recipe, tokenizer, process)
     if recipe.added_layers and recipe.added_layers == _added_before(recipe.model.from_):

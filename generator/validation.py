@@ -1,31 +1,15 @@
 """Measure the accuracy of a generator in training on held-out problems."""
 
-import itertools
 from collections.abc import Sequence
-from pathlib import Path
 
-from quorum.errors import InputError
 from quorum.generator.batch import SamplingPlan, sample_rows
 from quorum.models.model_folder import ModelCard
 from quorum.models.transformers_engine import TransformersEngine
-from quorum.problems import ProblemRow, read_problems
+from quorum.problems import ProblemRow
 from quorum.samples import Row
 from quorum.training.merged_copy import merged_if_faster
 from quorum.training.session import Session
 from quorum.training.validation import live_model
-
-
-def held_out_problems(path: Path, *, limit: int) -> tuple[ProblemRow, ...]:
-    """The first problems of a file that have an expected answer.
-
-    Raises:
-        InputError: the file cannot be read, or no problem in it has an expected answer.
-    """
-    rows = (row for row in read_problems([path]) if row.expected_answer is not None)
-    problems = tuple(itertools.islice(rows, limit))
-    if not problems:
-        raise InputError(f"{path}: no problem has an `expected_answer`.")
-    return problems
 
 
 def ids_and_texts(problems: Sequence[ProblemRow]) -> list[tuple[str, str]]:

@@ -11,6 +11,7 @@ from quorum.types import Solutions
 
 Objective = Literal["mle", "mle-aug", "mml", "beta-mml"]
 Kind = Solutions
+REFERENCES: dict[Kind, str] = {"programs": "program", "words": "solution"}  # the field of a problem for each kind
 
 
 class ReferenceSection(Section):

@@ -17,7 +17,7 @@ from quorum.answers import extract_answer, is_correct
 from quorum.answers.extract import without_thinking
 from quorum.answers.reading import read_sample
 from quorum.errors import InputError
-from quorum.generator.self_sampling.recipe import Kind, SelfSamplingRecipe
+from quorum.generator.self_sampling.recipe import REFERENCES, Kind, SelfSamplingRecipe
 from quorum.models.prompts import SolutionPrompt
 from quorum.problems import HeldOut, check_apart, read_problems
 from quorum.programs import execute_many, split
@@ -192,7 +192,7 @@ def load_training_problems(
     Raises:
         InputError: the file cannot be read, contains a held-out problem, or has nothing to train on.
     """
-    path, name = recipe.data.path, "program" if recipe.solutions == "programs" else "solution"
+    path, name = recipe.data.path, REFERENCES[recipe.solutions]
     rows = list(itertools.islice(read_problems([path]), recipe.data.limit))
     check_apart([(row.id, row.problem) for row in rows], held_out, name=str(path))
     complete = [

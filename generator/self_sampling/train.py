@@ -21,10 +21,10 @@ from quorum.generator.self_sampling.buffers import OUTCOMES, Buffers, merge_file
 from quorum.generator.self_sampling.evaluation import PassRates, evaluate, evaluate_in_parts
 from quorum.generator.self_sampling.exploring import Ids, SolutionTokenizer, explore, policy
 from quorum.generator.self_sampling.losses import problem_losses
-from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
+from quorum.generator.self_sampling.recipe import REFERENCES, SelfSamplingRecipe
 from quorum.generator.self_sampling.report import DRAWING, write_report
 from quorum.generator.self_sampling.solution import TrainingProblem, load_training_problems
-from quorum.generator.validation import held_out_problems, ids_and_texts
+from quorum.generator.validation import ids_and_texts
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.prompts import SolutionPrompt
@@ -41,6 +41,7 @@ from quorum.training.merged_copy import merged_if_faster
 from quorum.training.models import context_length, model_config, model_source
 from quorum.training.passes import Units
 from quorum.training.preflight import TRIAL_TOKENS, preflight
+from quorum.training.problem_files import describe_columns, held_out_problems
 from quorum.training.processes import Process
 from quorum.training.run_folder import (
     RunFolder,
@@ -137,6 +138,7 @@ def prepare(recipe: SelfSamplingRecipe, folder: RunFolder, process: Process) -> 
     tokenizer = SolutionTokenizer(hf_tokenizer, max_tokens=context_length(model_config(recipe.model, hf_tokenizer)))
     held_out = [*map(HeldOut.read, recipe.disjoint_from), HeldOut.of("the evaluation", ids_and_texts(evaluation))]
     prompt = SolutionPrompt.from_card(read_card(Path(source)))
+    process.say(describe_columns(recipe.data.path, "expected_answer", REFERENCES[recipe.solutions]))
     problems = load_training_problems(recipe, prompt, held_out=held_out)
     problems = [problem for problem in problems if tokenizer.pairs(problem, [problem.reference], [])]
     own = [problem for problem in problems if _is_own(problem, process)]

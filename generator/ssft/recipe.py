@@ -14,7 +14,7 @@ from quorum.training.settings import BatchSection, LengthSection, TokenizerSecti
 class SourceSection(Section):
     """One source of training rows."""
 
-    path: Path = Field(description="file or folder: JSON Lines, JSON or Parquet, optionally gzipped")
+    path: Path = Field(description="file or folder: CSV, JSON Lines, JSON or Parquet, optionally gzipped")
     weight: PositiveFloat = Field(default=1.0, description="how often each row is seen per epoch")
     limit: PositiveInt | None = Field(default=None, description="maximum number of rows")
     fields: dict[str, str] | None = Field(

@@ -9,9 +9,10 @@ from torch import Tensor
 from transformers import PreTrainedTokenizerBase
 
 from quorum.generator.batch import SamplingPlan
-from quorum.generator.ssft.data import SsftData, learned_solutions, load_data, tokenizer_texts, trained_prompt
+from quorum.generator.ssft.data import SsftData, load_data, tokenizer_texts
 from quorum.generator.ssft.recipe import SsftRecipe, ValidationSection
-from quorum.generator.validation import held_out_problems, ids_and_texts, pass_rate
+from quorum.generator.ssft.rows import describe_source, learned_solutions, trained_prompt
+from quorum.generator.validation import ids_and_texts, pass_rate
 from quorum.models import SamplingParams
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
@@ -24,6 +25,7 @@ from quorum.training.logprobs import check_packing, completion_loss
 from quorum.training.models import context_length, model_config, model_source, train_bpe
 from quorum.training.passes import Units
 from quorum.training.preflight import TRIAL_TOKENS, preflight
+from quorum.training.problem_files import held_out_problems
 from quorum.training.processes import Process
 from quorum.training.run_folder import RunFolder, TrainingLog, TrainingState, run_training, seed_step
 from quorum.training.session import (
@@ -71,6 +73,8 @@ class SsftRun:
 def _prepare(recipe: SsftRecipe, folder: RunFolder, process: Process) -> SsftRun:
     section = recipe.validation
     validation = () if section is None else held_out_problems(section.path, limit=section.limit)
+    for source in recipe.data:
+        process.say(describe_source(source))
     tokenizer = _load_tokenizer(recipe, folder, process)
     context = context_length(model_config(recipe.model, tokenizer))
     held_out = [*map(HeldOut.read, recipe.disjoint_from), HeldOut.of("validation", ids_and_texts(validation))]

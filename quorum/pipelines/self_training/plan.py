@@ -6,7 +6,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from quorum.generator.ssft.data import trained_prompt
+from quorum.generator.ssft.rows import trained_prompt
 from quorum.loading.by_name import model_card
 from quorum.loading.generation import solution_prompt_of
 from quorum.models.model_folder import read_card

@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 
 from quorum.errors import InputError
-from quorum.generator.ssft.data import check_source
+from quorum.generator.ssft.rows import check_source
 from quorum.loading.by_name import model_card
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from quorum.api.calibration import FEWEST_PROBLEMS, calibrate
 from quorum.errors import InputError
-from quorum.generator.self_sampling.recipe import Kind
+from quorum.generator.self_sampling.recipe import REFERENCES, Kind
 from quorum.generator.ssft.recipe import SourceSection
 from quorum.models.model_folder import read_card, write_card
 from quorum.pipelines.model_stages import SamplesSection, place_model, samples_stage, scores_stage
@@ -27,19 +27,18 @@ TOO_FEW = (
     "no checkpoint. Leave some with `validation_samples.limit` and `generator.validation.limit`, or run `quorum "
     "calibrate` afterwards."
 )
-_FIELDS: dict[Kind, str] = {"programs": "program", "words": "solution"}
 
 
 def found_stage(self_sampled: Stage, kind: Kind) -> Stage:
     """The fully correct solutions in the buffers: the references, and those that self-sampling found."""
     inputs = {"model": self_sampled}
-    settings = {**input_settings(inputs), "field": _FIELDS[kind]}
+    settings = {**input_settings(inputs), "field": REFERENCES[kind]}
     return Stage(name=FOUND, settings=settings, inputs=inputs, work=_write_found, output="solutions.jsonl")
 
 
 def found_source(kind: Kind) -> SourceSection:
     """How SSFT reads the result of `found_stage`."""
-    return SourceSection(path=Path(FOUND), fields={"problem": "problem", "solution": _FIELDS[kind]})
+    return SourceSection(path=Path(FOUND), fields={"problem": "problem", "solution": REFERENCES[kind]})
 
 
 def _write_found(settings: Settings, folder: Path) -> None:

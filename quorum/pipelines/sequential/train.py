@@ -5,8 +5,8 @@ import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from quorum.generator.ssft.data import check_source
 from quorum.generator.ssft.recipe import SsftRecipe
+from quorum.generator.ssft.rows import check_source
 from quorum.models.model_folder import read_card
 from quorum.pipelines.model_stages import place_model, samples_stage, scores_stage, training_stage
 from quorum.pipelines.sequential.chain import (

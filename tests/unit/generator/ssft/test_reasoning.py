@@ -10,8 +10,9 @@ from typing import Any
 import pytest
 
 from quorum.cli import main
-from quorum.generator.ssft.data import read_training_rows, tokenize
+from quorum.generator.ssft.data import tokenize
 from quorum.generator.ssft.recipe import SourceSection
+from quorum.generator.ssft.rows import read_training_rows
 from quorum.models import Request, SamplingParams
 from quorum.models.prompts import PromptEncoder
 from tests.tiny_models import CHAT_TEMPLATE, tiny_tokenizer

@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from quorum.errors import InputError, RowError
-from quorum.generator.ssft.data import check_source, prompt_text, read_training_rows, tokenize, trained_prompt
+from quorum.generator.ssft.data import tokenize
 from quorum.generator.ssft.recipe import SourceSection, SsftRecipe
+from quorum.generator.ssft.rows import check_source, prompt_text, read_training_rows, trained_prompt
 from quorum.models.prompts import DEFAULT_VERDICT, solution_prompt
 from quorum.problems import HeldOut
 from quorum.problems.templates import PROMPTS
