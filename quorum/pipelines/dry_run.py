@@ -14,7 +14,7 @@ import quorum.generator.self_sampling.train
 import quorum.generator.ssft.train
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import read_card
-from quorum.pipelines.model_stages import SamplesSection
+from quorum.pipelines.sections import SamplesSection
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
 from quorum.pipelines.self_training.train import with_chat
 from quorum.pipelines.sequential.chain import used_problems

@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
-from pydantic import BaseModel, Field, NonNegativeInt, PositiveFloat, PositiveInt
+from pydantic import BaseModel
 
 import quorum.evaluator.train
 import quorum.generator.self_sampling.train
@@ -35,6 +35,7 @@ from quorum.models.names import members
 from quorum.models.options import PromptOptions
 from quorum.models.prompts import SolutionPrompt
 from quorum.models.vllm_names import VLLM
+from quorum.pipelines.sections import SamplesSection, VllmOptions
 from quorum.pipelines.stages import INPUT, Settings, Stage, input_settings, stage_settings
 from quorum.pipelines.workers import runs_in_place, worker_backend
 from quorum.problems import ProblemRow, read_examples, read_problems
@@ -60,31 +61,9 @@ TRAINERS = {
 }
 Sources = Mapping[str, Path | Stage]
 """Inputs by their place in a recipe, such as `model.from` or `data.0.path`."""
-VllmOptions = dict[str, Any] | bool | None
-VLLM_HELP = (
-    "options of vLLM, such as {max_model_len: 8192}, or false for transformers; by default vLLM if it is installed and "
-    "there is a GPU"
-)
 SHORT_TOKENS, SHORT_FACTOR = 64, 8  # short samples get larger batches, to spend less time on stragglers
 # Settings of `run` that depend on the device if they are unset, with the values that name a stage's folder then
 BY_DEVICE = {"precision": "fp32", "save_precision": "fp32", "gradient_checkpointing": False}
-
-
-class SamplesSection(PromptOptions):
-    """Samples of a generator."""
-
-    problems: Path = Field(description="file of problems with expected answers")
-    limit: PositiveInt | None = Field(default=None, description="maximum number of problems")
-    num_samples: PositiveInt = Field(default=64, description="samples per problem, not counting a greedy one")
-    temperature: PositiveFloat = Field(default=0.6, description="sampling temperature")
-    top_p: float = Field(default=0.95, gt=0.0, le=1.0, description="nucleus sampling: probability mass to keep")
-    top_k: NonNegativeInt = Field(default=0, description="number of most likely tokens to keep; 0 keeps all")
-    max_tokens: PositiveInt = Field(default=512, description="maximum length of a sample")
-    seed: NonNegativeInt = Field(default=0, description="seed of the samples")
-    examples: Path | None = Field(
-        default=None, description="solved problems to put before each problem; trained models remember their own"
-    )
-    vllm: VllmOptions = Field(default=None, description=VLLM_HELP)
 
 
 def training_stage(name: str, recipe: StageRecipe, sources: Sources) -> Stage:

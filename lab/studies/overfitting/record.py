@@ -23,7 +23,7 @@ from quorum.models.loading import load_model
 from quorum.models.model_folder import read_card
 from quorum.models.prompts import SolutionPrompt
 from quorum.models.transformers_engine import TransformersEngine
-from quorum.pipelines.model_stages import SamplesSection
+from quorum.pipelines.sections import SamplesSection
 from quorum.problems import ProblemRow, read_problems
 from quorum.problems.named import with_problem_files
 from quorum.samples import Row, read_rows, write_rows

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.answers import is_correct
-from quorum.pipelines.model_stages import SamplesSection
+from quorum.pipelines.sections import SamplesSection
 from quorum.problems import read_problems
 from quorum.problems.named import with_problem_files
 from quorum.samples import Row, read_rows, write_rows

@@ -11,14 +11,8 @@ from quorum.loading.by_name import model_card
 from quorum.loading.generation import solution_prompt_of
 from quorum.models.model_folder import read_card
 from quorum.models.options import PromptOptions
-from quorum.pipelines.model_stages import (
-    SamplesSection,
-    model_input,
-    samples_stage,
-    scores_stage,
-    training_stage,
-    with_prompt_text,
-)
+from quorum.pipelines.model_stages import model_input, samples_stage, scores_stage, training_stage, with_prompt_text
+from quorum.pipelines.sections import SamplesSection
 from quorum.pipelines.self_training import work
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
 from quorum.pipelines.self_training.selection import num_waves

@@ -13,7 +13,7 @@ from quorum.config import Section
 from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.models import SamplingParams
 from quorum.models.options import PromptOptions
-from quorum.pipelines.model_stages import VLLM_HELP, SamplesSection, VllmOptions
+from quorum.pipelines.sections import VLLM_HELP, SamplesSection, VllmOptions
 
 Method = Literal[
     "rest-em",

@@ -8,7 +8,8 @@ from typing import Any
 from quorum.config import check_recipe
 from quorum.generator.batch import SamplingPlan
 from quorum.models.prompts import SolutionPrompt
-from quorum.pipelines.model_stages import VllmOptions, sample_problems
+from quorum.pipelines.model_stages import sample_problems
+from quorum.pipelines.sections import VllmOptions
 from quorum.pipelines.self_training.recipe import (
     BackTranslationSection,
     Grading,

@@ -10,7 +10,8 @@ from quorum.errors import InputError
 from quorum.generator.self_sampling.recipe import REFERENCES, Kind
 from quorum.generator.ssft.recipe import SourceSection
 from quorum.models.model_folder import read_card, write_card
-from quorum.pipelines.model_stages import SamplesSection, place_model, samples_stage, scores_stage
+from quorum.pipelines.model_stages import place_model, samples_stage, scores_stage
+from quorum.pipelines.sections import SamplesSection
 from quorum.pipelines.sequential.recipe import SequentialRecipe
 from quorum.pipelines.stages import Settings, Stage, input_settings
 from quorum.problems import read_problems

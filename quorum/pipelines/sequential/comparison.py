@@ -23,8 +23,7 @@ from quorum.samples.write import atomic_file
 from quorum.types import FloatArray
 
 BASE, SEQUENCE, CONTROL, SCORES = "base", "sequence", "control", "scores"
-SELF_SAMPLING = "self-sampling"
-COMPARED = ((SEQUENCE, CONTROL), (SEQUENCE, GENERATOR), (CONTROL, GENERATOR))
+SELF_SAMPLING, CHOICE, COMPARISON = "self-sampling", "choice", "comparison"
 METRICS = ("pass", "mean", "maj1")  # greedy Pass@1 and Pass@N, the mean over samples, and Maj1@N
 # row -> (samples, metric, the row that it is compared with)
 STAGES = {
@@ -44,17 +43,23 @@ def compare_samples(settings: Mapping[str, Any], folder: Path) -> None:
 
     Args:
         settings: files by name: test samples of each generator, and those of the sequence with its evaluator's scores.
+            `choice` is the model that the sequence went on from after self-sampling.
 
     Source: arXiv:2310.10047, tables 2 and 3.
     """
+    files = {name: path for name, path in settings.items() if name != CHOICE}
+    chosen = json.loads(choice_file(Path(settings[CHOICE])).read_bytes())["chosen"] if CHOICE in settings else None
+    first = GENERATOR if GENERATOR in files else BASE
     comparisons = [
-        replace(compare(settings[a], settings[b], strategy=METRICS), a=a, b=b, a_files=(), b_files=())
-        for a, b in COMPARED
+        replace(compare(files[a], files[b], strategy=METRICS), a=a, b=b, a_files=(), b_files=())
+        for a, b in ((SEQUENCE, CONTROL), (SEQUENCE, first), (CONTROL, first))
     ]
     reranked = _evaluator_report(settings[SCORES])
     text = conclusion(comparisons[0])
     gained, ranking = f"{findings.conclusion(reranked)}.", " ".join(findings.about_scores(reranked))
-    stages = str(stage_table(settings))
+    stages = str(stage_table(files, skips_self_sampling=chosen == GENERATOR))
+    if chosen == GENERATOR:
+        stages += "\n\nThe control and the sequence start from SSFT, not from self-sampling."
     parts = [
         text,
         "# What each stage gained",
@@ -78,6 +83,11 @@ def compare_samples(settings: Mapping[str, Any], folder: Path) -> None:
     }
     with atomic_file(folder / "comparison.json") as file:
         file.write(json.dumps(content, ensure_ascii=False, indent=1, allow_nan=False).encode() + b"\n")
+
+
+def choice_file(model: Path) -> Path:
+    """The record beside the model that the stage `choice` chose."""
+    return model.with_name("choice.json")
 
 
 def _evaluator_report(scores: Path) -> Report:
@@ -107,7 +117,7 @@ def conclusion(compared: RunComparison) -> str:
     return f"{text}, on {counted(compared.num_problems, 'test problem')}: {'; '.join(metrics)}."
 
 
-def stage_table(files: Mapping[str, Any]) -> Table:
+def stage_table(files: Mapping[str, Any], *, skips_self_sampling: bool = False) -> Table:
     """The accuracy after each stage and its paired gain, for the same files as in `compare_samples`."""
     metrics = {name: accuracies(files[name]) for name in files if name != SEQUENCE}
     values = {
@@ -116,7 +126,7 @@ def stage_table(files: Mapping[str, Any]) -> Table:
     rows = []
     for row, own in values.items():
         other = STAGES[row][2]
-        if other and other not in values:  # the recipe has no such stage
+        while other and (other not in values or (skips_self_sampling and STAGES[other][0] == SELF_SAMPLING)):
             other = STAGES[other][2]
         is_paired = other in values and len(values[other]) == len(own)
         rows.append([row, percent(float(own.mean())), *([gain(own, values[other]), other] if is_paired else ["", ""])])

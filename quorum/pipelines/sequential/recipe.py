@@ -9,7 +9,7 @@ from quorum.config import Section
 from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
 from quorum.generator.ssft.recipe import SsftRecipe
-from quorum.pipelines.model_stages import SamplesSection
+from quorum.pipelines.sections import SamplesSection
 from quorum.training.settings import OptimizerSection
 
 GENERATOR, SAMPLES, VALIDATION_SAMPLES = "generator", "samples", "validation-samples"  # stages that the recipe names

@@ -18,7 +18,23 @@ from quorum.pipelines.sequential.chain import (
     place_calibration,
     used_problems,
 )
-from quorum.pipelines.sequential.comparison import BASE, CONTROL, SCORES, SELF_SAMPLING, SEQUENCE, compare_samples
+from quorum.pipelines.sequential.choice import (
+    NO_VALIDATION,
+    choice_reason,
+    choice_stage,
+    choosing_samples,
+    finished_without_choice,
+)
+from quorum.pipelines.sequential.comparison import (
+    BASE,
+    CHOICE,
+    COMPARISON,
+    CONTROL,
+    SCORES,
+    SELF_SAMPLING,
+    SEQUENCE,
+    compare_samples,
+)
 from quorum.pipelines.sequential.recipe import GENERATOR, SAMPLES, VALIDATION_SAMPLES, AgainSection, SequentialRecipe
 from quorum.pipelines.stages import Stage, StageResult, input_settings, run_stages, stages_for, start_pipeline
 from quorum.problems import HeldOut, check_apart, read_examples, read_problems
@@ -28,7 +44,7 @@ from quorum.samples.write import atomic_file
 from quorum.terminal import say
 from quorum.training.settings import ModelSection
 
-EVALUATOR, COMPARISON = "evaluator", "comparison"
+EVALUATOR = "evaluator"
 PLACED = {SEQUENCE: GENERATOR, EVALUATOR: EVALUATOR}  # stages whose models get a folder in that of the run
 TITLES = {SEQUENCE: "sequence", CONTROL: "control", GENERATOR: "first generator"}
 
@@ -62,15 +78,20 @@ def train(recipe: SequentialRecipe, folder: Path, *, overwrite: bool = False) ->
     used = used_problems(recipe)
     if used is None and recipe.validation_samples is not None and is_first():
         say(TOO_FEW)
+    chooses = recipe.self_sampling is not None and (overwrite or not finished_without_choice(recipe, folder))
+    if chooses and choosing_samples(recipe) is None and is_first():
+        say(NO_VALIDATION)
 
     def place(stage: str, result: StageResult) -> None:  # at once, so that a failed test loses neither model
         if stage in PLACED:
             place_model(result.output, folder / PLACED[stage])
         elif stage == CALIBRATION:
             place_calibration(result.output, folder / EVALUATOR)
+        elif stage == CHOICE:
+            say(choice_reason(result.output))
 
-    stages = start_pipeline(recipe, folder)
-    done = run_stages(sequential_stages(recipe, used), stages, say=say, overwrite=overwrite, on_result=place)
+    stages = sequential_stages(recipe, used, chooses=chooses)
+    done = run_stages(stages, start_pipeline(recipe, folder), say=say, overwrite=overwrite, on_result=place)
     if is_first():
         _finish(recipe, folder, done)
     return folder / GENERATOR
@@ -94,7 +115,9 @@ def _finish(recipe: SequentialRecipe, folder: Path, done: Mapping[str, StageResu
         options = f" --n {test.num_samples} --temperature {test.temperature:g} --top-p {test.top_p:g}"
         options += f" --top-k {test.top_k}" * bool(test.top_k) + f" --max-tokens {test.max_tokens}"
     models = shlex.join(["--generator", str(generators[best]), "--evaluator", str(folder / EVALUATOR)]) + options
-    summary = results.get("summary", results["reranking"]["conclusion"])  # comparisons of earlier versions have none
+    if CHOICE in done:
+        reason = f"After self-sampling: {choice_reason(done[CHOICE].output)}\n{reason}"
+    summary = results.get("summary", results["reranking"]["conclusion"])  # a stored comparison may have none
     say(f"\n{summary}\n{results['conclusion']}\n{reason}")
     say(f"To solve problems:\n  quorum solve -i {shlex.quote(str(recipe.test.problems))} --limit 5 {models}")
     say(f"To serve the models:\n  quorum serve {models}")
@@ -122,19 +145,24 @@ def recommend(accuracies: Mapping[str, float | None]) -> tuple[str, str]:
     return best, f"Accuracy on validation problems: {listed}. Use the {TITLES[best]}{instead}."
 
 
-def sequential_stages(recipe: SequentialRecipe, used: Sequence[int] | None = None) -> list[Stage]:
+def sequential_stages(
+    recipe: SequentialRecipe, used: Sequence[int] | None = None, *, chooses: bool = True
+) -> list[Stage]:
     """All stages in order. The last one measures what the evaluator adds, and compares the generators.
 
     Args:
         used: from `used_problems`; None leaves the evaluator uncalibrated.
+        chooses: compare self-sampling with SSFT; else go on from self-sampling.
     """
     generator = first = training_stage(GENERATOR, recipe.generator, {})
     last, found = recipe.generator, {}
     if (section := recipe.self_sampling) is not None:
-        generator = training_stage(SELF_SAMPLING, section, {"model.from": first})
+        generator = self_sampled = training_stage(SELF_SAMPLING, section, {"model.from": first})
+        if chooses:
+            generator = choice_stage(choosing_samples(recipe), generator=first, self_sampled=self_sampled)
         others = [source for source in last.data if source.path != section.data.path or section.data.limit]
         last = last.model_copy(update={"data": (found_source(section.solutions), *others)})
-        found = {"data.0.path": found_stage(generator, section.solutions)}
+        found = {"data.0.path": found_stage(self_sampled, section.solutions)}
     sources = {"data.paths.0": samples_stage(SAMPLES, recipe.samples, generator)}
     if recipe.evaluator.validation is not None:
         assert recipe.validation_samples is not None
@@ -151,7 +179,9 @@ def sequential_stages(recipe: SequentialRecipe, used: Sequence[int] | None = Non
     test = recipe.test.model_copy(update={"examples": None}) if recipe.test.prompt else recipe.test
     if section is not None:
         greedy = test.model_copy(update={"num_samples": 1})
-        tests[SELF_SAMPLING] = samples_stage(f"test-{SELF_SAMPLING}", greedy, generator, greedy=True)
+        tests[SELF_SAMPLING] = samples_stage(f"test-{SELF_SAMPLING}", greedy, self_sampled, greedy=True)
+        if chooses:
+            tests[CHOICE] = generator
     if used is not None and (held_out := recipe.validation_samples) is not None:
         drawn = test.model_copy(update={"problems": held_out.problems, "limit": held_out.limit})
         calibrated = calibration_stage(drawn, used, generator=models[SEQUENCE], evaluator=evaluator)

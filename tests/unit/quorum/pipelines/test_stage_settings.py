@@ -6,7 +6,8 @@ import pytest
 from pydantic import Field
 
 from quorum.config import Section, check_recipe
-from quorum.pipelines.model_stages import SamplesSection, samples_stage
+from quorum.pipelines.model_stages import samples_stage
+from quorum.pipelines.sections import SamplesSection
 from quorum.pipelines.self_training.plan import base_round, next_round
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
 from quorum.pipelines.sequential.recipe import SequentialRecipe

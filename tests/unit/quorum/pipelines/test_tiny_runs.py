@@ -43,7 +43,8 @@ def chain(tmp_path, monkeypatch):
 def test_the_chain_ends_with_its_gains_and_a_command_that_gives_probabilities(chain, capsys):
     assert main(chain) == 0
     said = capsys.readouterr().err
-    assert re.search(r"self-sampling, greedy .* SSFT, greedy.*\n.*control, greedy .* self-sampling, greedy", said)
+    start = re.findall(r"Going on from (SSFT|self-sampling)\. Accuracy on validation problems", said)[0]
+    assert re.search(rf"self-sampling, greedy .* SSFT, greedy.*\n.*control, greedy .* {start}, greedy", said)
     assert "Reranker" not in Path("out/comparison.md").read_text()
     assert read_card(Path("out/evaluator")).prompt == PROGRAM_VERDICT.template
     found = next(Path("out/stages").glob("found-*/solutions.jsonl")).read_text()
