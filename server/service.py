@@ -115,7 +115,8 @@ class Service:
             raise HTTPException(422, f"n x max_tokens must be at most {limit}; got {num_tokens}.")
         num_rounds = find_method(fields.get("method"), fields.get("rounds"))[1] if task == "solve" else 1
         with context.caller.spending(num_rounds * num_tokens):
-            async with _job(self.admission, self.worker, task, fields, deadline, has_limit=has_limit) as events:
+            job = _job(self.admission, self.worker, context, task, fields, deadline, has_limit=has_limit)
+            async with job as events:
                 if self.worker.is_ending:  # it has waited in the queue until now
                     raise ShuttingDown
                 yield events
@@ -143,7 +144,7 @@ class Service:
         now, models = time.monotonic(), {role: self.worker.models[role] for role in ("generator", "evaluator")}
         fields = fields | {"samples": samples, "models": models, "is_chat": bool(chat), "took_s": now - context.started}
         deadline = now + TEXT_TIMEOUT_S
-        return await _result(_job(self.text_admission, self.text_worker, "vote", fields, deadline), deadline)
+        return await _result(_job(self.text_admission, self.text_worker, context, "vote", fields, deadline), deadline)
 
     async def score(self, request: Request, items: list[dict[str, Any]]) -> dict[str, Any]:
         """Score solutions to one or more questions."""
@@ -171,7 +172,7 @@ class Service:
     ) -> dict[str, Any]:
         """Run a job that needs no model but reads untrusted text."""
         deadline = time.monotonic() + TEXT_TIMEOUT_S + sum(map(len, texts)) / SLOW_TEXT_PER_S
-        job = _job(self.text_admission, self.text_worker, task, fields, deadline)
+        job = _job(self.text_admission, self.text_worker, context_of(request), task, fields, deadline)
         return await unless_disconnected(request.receive, _result(job, deadline))
 
 
@@ -179,6 +180,7 @@ class Service:
 async def _job(
     admission: Admission,
     worker: WorkerProcess,
+    context: RequestContext,
     task: str,
     fields: dict[str, Any],
     deadline: float,
@@ -188,7 +190,7 @@ async def _job(
     await _until_ready(worker, deadline)  # without a place, so that loading does not count as the time of a job
     async with admission.place(deadline, has_limit=has_limit):
         await _until_ready(worker, deadline)
-        with worker.job(task, fields) as events:
+        with worker.job(task, fields, is_private=context.is_private) as events:
             yield events
 
 

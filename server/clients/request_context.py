@@ -24,6 +24,7 @@ class RequestContext:
         caller: the API key that sent the request.
         started: when it arrived, by `time.monotonic`.
         log_fields: extra fields for the request's log line.
+        is_private: it says `store: false`, so none of its text may reach the history, the cache or the log.
         on_body: called when the request's body has arrived.
     """
 
@@ -32,6 +33,7 @@ class RequestContext:
     caller: Caller = field(default_factory=Caller)
     started: float = field(default_factory=time.monotonic)
     log_fields: dict[str, object] = field(default_factory=dict)
+    is_private: bool = False
     on_body: Callable[[], None] = lambda: None
 
     @classmethod

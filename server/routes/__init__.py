@@ -97,6 +97,10 @@ Stop = Annotated[
         "leads, without a guarantee; `none` draws all. Default: the server's, usually a race for a slow generator."
     ),
 ]
+Store = Annotated[
+    bool | None,
+    Field(description="`false`: keep no text of this request in the history or the log. The solve has no `id`."),
+]
 Timeout = Annotated[float, Field(ge=0.1, le=MAX_TIMEOUT_S)]
 Text = Annotated[str, StringConstraints(max_length=MAX_TEXT)]
 Texts = Annotated[list[Text], Field(min_length=1, max_length=MAX_CANDIDATES)]

@@ -30,6 +30,7 @@ from quorum.server.routes import (
     QuestionText,
     Seed,
     Stop,
+    Store,
     Temperature,
     Timeout,
     TopP,
@@ -71,6 +72,7 @@ class SolveRequest(VoteOptions):
         "and none for a stream.",
     )
     stop: Stop | None = None
+    store: Store = None
     return_candidates: bool = Field(False, description="Include every sampled solution in the response.")
     stream: bool = Field(False, description="Send server-sent events instead of a single JSON object.")
 
@@ -138,7 +140,7 @@ class QuestionRun:
         self._shows_text = body.stream and chat is None
         self._start_by = context.started + timeout_s
         context.log_fields |= {name: self.settings[name] for name in ("n", "max_tokens", "strategy")}
-        if service.settings.log_questions:
+        if service.settings.log_questions and not context.is_private:
             context.log_fields["question"] = self.question
 
     async def solve(self) -> dict[str, Any]:
@@ -204,7 +206,7 @@ class QuestionRun:
                 if found[0] != "done":
                     yield found
         answer = self._finish(seen[-1][1])
-        if not answer["degraded"]:
+        if not answer["degraded"] and not self.context.is_private:
             self.service.cache.put(key, json.dumps([*seen[:-1], ("done", answer)]).encode())
         yield "done", self._reply(answer, is_cached=False)
 
@@ -234,6 +236,8 @@ class QuestionRun:
     def _reply(self, answer: dict[str, Any], *, is_cached: bool) -> dict[str, Any]:
         """Add the answer to the history. A cached one too, since the history may have deleted it meanwhile."""
         reply = {"id": answer["id"], "request_id": self.context.request_id, "cached": is_cached, **answer}
+        if self.context.is_private:
+            return {**reply, "id": None}
         record = SolveRecord(
             id=answer["id"],
             owner=self.context.caller.name,
@@ -301,6 +305,7 @@ async def solve(request: Request, body: SolveRequest) -> Response:
     each sample that does not count. `round` begins each later round of the server's `method`.
     Closing the connection cancels the work.
     """
+    context_of(request).is_private = body.store is False
     await service_of(request).first_load(request, body.timeout_s)
     run = QuestionRun(service_of(request), context_of(request), body)
     if body.stream:

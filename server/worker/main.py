@@ -45,6 +45,7 @@ TASKS = {
     "explain": explain,
     "health": tasks.health,
 }
+EVALUATOR_FAILED, WARNING = LOGGED_EVENTS = ("evaluator failed", "engine warning")
 MAX_THREADS = 1024  # the largest number of requests that the settings allow at once; a thread starts when needed
 _WARM_UP_TOKENS = 4
 _WARM_UP_QUESTION = "Tom has 2 apples and buys 3 more. How many apples does he have?"
@@ -55,7 +56,8 @@ def main(connection: socket.socket, load: Callable[[], Models]) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches every process of the terminal; the server handles it
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     send = Sender(connection)
-    LOG.handlers, LOG.propagate = [ServerLog(send)], False
+    log = logging.getLogger("quorum")
+    log.handlers, log.propagate = [ServerLog(send)], False
     try:
         worker = Worker(load(), send)
         worker.warm_up()
@@ -93,14 +95,14 @@ class Sender:
 
 
 class ServerLog(logging.Handler):
-    """Passes the failures of the evaluator on to the server's log."""
+    """Passes warnings and the failures of the evaluator on to the server's log."""
 
     def __init__(self, send: Sender) -> None:
-        super().__init__()
+        super().__init__(logging.WARNING)
         self._send = send
 
     def emit(self, record: logging.LogRecord) -> None:
-        self._send(None, "evaluator failed", {"error": record.getMessage()})
+        self._send(None, EVALUATOR_FAILED if record.name == LOG.name else WARNING, {"error": record.getMessage()})
 
 
 class Worker:

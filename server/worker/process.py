@@ -24,7 +24,7 @@ from quorum.models.protocols import MAX_TOKENS
 from quorum.server.errors import retry_later
 from quorum.server.metrics import ServerMetrics
 from quorum.server.worker import Event, Models
-from quorum.server.worker.main import main
+from quorum.server.worker.main import LOGGED_EVENTS, main
 from quorum.solving.defaults import Defaults
 
 FIRST_PAUSE_S = 0.05  # before a dead process is replaced; doubles until one becomes ready
@@ -39,6 +39,7 @@ DEFAULT_SAMPLING: dict[str, Any] = {
 }
 LAST_EVENTS = ("done", "refused", "unavailable", "unscored", "failed")
 MODEL_SERVER_FAILS = "The model server does not answer, or its replies are broken. The log has the details."
+WITHHELD = "The message is withheld, because it may quote a request with `store: false`."
 PROCESS_NAME = "quorum worker"
 _LOG = logging.getLogger("quorum.engine")  # logs and metrics keep their released word for a worker
 
@@ -67,6 +68,7 @@ class WorkerProcess:
         self._context = _forkserver(preload)
         self._metrics = metrics
         self._jobs: dict[int, Events] = {}
+        self._private: set[int] = set()  # the numbers of private jobs
         self._numbers = itertools.count()
         self._process: BaseProcess | None = None
         self._writer: asyncio.StreamWriter | None = None
@@ -104,14 +106,21 @@ class WorkerProcess:
             events.put_nowait(("shutdown", {}))
 
     @contextmanager
-    def job(self, task: str, fields: dict[str, Any]) -> Iterator[Events]:
-        """Start a job and receive its events. Leaving the block cancels the job if it is still running."""
+    def job(self, task: str, fields: dict[str, Any], *, is_private: bool = False) -> Iterator[Events]:
+        """Start a job and receive its events. Leaving the block cancels the job if it is still running.
+
+        Args:
+            is_private: withhold the messages of its errors, in which a model may repeat its text.
+        """
         number = next(self._numbers)
+        if is_private:
+            self._private.add(number)
         events = self._jobs[number] = Events()
         self._send({"job": number, "task": task, "fields": fields})
         try:
             yield events
         finally:
+            self._private.discard(number)
             if self._jobs.pop(number, None) is not None:
                 self._send({"job": number, "task": "cancel"})
 
@@ -153,6 +162,9 @@ class WorkerProcess:
         return ours, process
 
     def _receive(self, number: int | None, event: str, fields: dict[str, Any]) -> None:
+        is_private = bool(self._private) if number is None else number in self._private
+        if is_private and event in ("failed", "unavailable", *LOGGED_EVENTS):
+            fields["error"] = WITHHELD
         if number is not None:
             if number in self._jobs:
                 self._jobs[number].put_nowait((event, fields))
@@ -169,7 +181,7 @@ class WorkerProcess:
             self.has_model_server = fields["has_model_server"]
             self.is_ready, self._pause_s = True, FIRST_PAUSE_S
             _LOG.info("text process started" if self._load is Models else "engine ready", extra={"fields": fields})
-        elif event == "evaluator failed":
+        elif event in LOGGED_EVENTS:
             _LOG.error(event, extra={"fields": fields})
         elif event == "batch":
             self._metrics.batch_requests.observe(fields["num_requests"])

@@ -43,7 +43,7 @@ async def chat(request: Request, body: ChatRequest) -> Response:
     - A stream shows its progress in `reasoning_content`, then the chosen reply. Its last choice comes with `quorum`.
     - With the generator's own name as `model`, the request passes through without a vote.
     """
-    completion = await _completion(request, body)
+    completion = await _completion(request, body, store=body.store)
     if body.stream:
         return await _event_stream(request, _chat_stream(request, completion))
     return json_response(await unless_disconnected(request.receive, completion.whole()))
@@ -53,11 +53,13 @@ async def chat(request: Request, body: ChatRequest) -> Response:
 async def respond(request: Request, body: ResponsesRequest) -> Response:
     """Answers like `/v1/chat/completions`, with text or function calls.
 
-    Responses are not stored, so `input` has the whole conversation. A stream shows its progress in
-    `response.in_progress` events.
+    A request cannot refer to an earlier response, so `input` has the whole conversation. A stream shows its progress
+    in `response.in_progress` events.
     """
-    completion = await _completion(request, body.as_chat_request())
-    builder = ResponseBuilder(body, context_of(request).request_id, model=completion.model)
+    completion = await _completion(request, body.as_chat_request(), store=body.store)
+    builder = ResponseBuilder(
+        body, context_of(request).request_id, model=completion.model, is_stored=completion.is_stored
+    )
     if body.stream:
         return await _event_stream(request, _response_stream(request, completion, builder))
     return json_response(builder.whole(await unless_disconnected(request.receive, completion.whole())))
@@ -84,7 +86,8 @@ def _models(service: Service) -> list[dict[str, Any]]:
     return [voting, {**entry, "id": generator}] if service.worker.sampling.get("forwards") else [voting]
 
 
-async def _completion(request: Request, body: ChatRequest) -> ChatCompletion:
+async def _completion(request: Request, body: ChatRequest, *, store: bool | None) -> ChatCompletion:
+    context_of(request).is_private = store is False
     await service_of(request).first_load(request, body.timeout_s)
     return chat_completion(service_of(request), context_of(request), body)
 

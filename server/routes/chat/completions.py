@@ -40,10 +40,12 @@ class ChatCompletion(Protocol):
     Attributes:
         model: the generator's name.
         shows_progress: whether the `reasoning_content` of the chunks is our progress, not a model's reasoning.
+        is_stored: whether the history gets the question and the reply.
     """
 
     model: str
     shows_progress: bool
+    is_stored: bool
 
     async def whole(self) -> dict[str, Any]: ...
 
@@ -98,6 +100,7 @@ class SampledCompletion:
         if is_direct:
             question = question.model_copy(update={"n": 1, "strategy": VOTE, "stop": NONE})
         self._run = QuestionRun(service, context, question, chat=chat)
+        self.is_stored = service.history is not None and not context.is_private
         self._has_usage = body.stream_options is not None and body.stream_options.include_usage
         self.model = str(service.worker.models.get("generator"))
         self._head = {"id": f"chatcmpl-{context.request_id}", "created": int(time.time()), "model": self.model}
@@ -206,7 +209,7 @@ def _about(answer: Mapping[str, Any]) -> dict[str, Any]:
 class ForwardedCompletion:
     """The model server's own reply, under this server's keys and limits."""
 
-    shows_progress = False
+    shows_progress = is_stored = False
 
     def __init__(self, service: Service, context: RequestContext, body: ChatRequest) -> None:
         self._service, self._context, self._body, self.model = service, context, body.forwarded(), body.model

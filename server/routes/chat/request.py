@@ -19,6 +19,7 @@ from quorum.server.routes import (
     MaxTokens,
     NumSamples,
     Stop,
+    Store,
     Temperature,
     Text,
     Timeout,
@@ -147,7 +148,7 @@ class ChatRequest(VoteOptions):
     stream: bool | None = False
     stream_options: StreamOptions | None = None
     user: Name | None = None
-    store: Literal[False, True] | None = None
+    store: Store = None
     stop_rule: Stop | None = None
     timeout_s: Timeout | None = None
 

@@ -15,9 +15,9 @@ _PARTS = {"content": ("output_text", "text"), "refusal": ("refusal", "refusal")}
 class ResponseBuilder:
     """Collects the chunks of a chat completion into a response. Each step returns the events that report it."""
 
-    def __init__(self, request: ResponsesRequest, request_id: str, *, model: str) -> None:
+    def __init__(self, request: ResponsesRequest, request_id: str, *, model: str, is_stored: bool) -> None:
         self._id = request_id
-        self._response: Json = {**_settings(request), "id": f"resp_{request_id}", "model": model}
+        self._response: Json = {**_settings(request), "id": f"resp_{request_id}", "model": model, "store": is_stored}
         self._items: dict[str | int, Json] = {}  # text by its chat field, calls by their index
         self._finish_reason: str | None = None
         self._numbers = itertools.count()
@@ -128,7 +128,6 @@ def _settings(request: ResponsesRequest) -> Json:
         "created_at": int(time.time()),
         "status": "in_progress",
         "output": [],
-        "store": False,
         **dict.fromkeys(("error", "incomplete_details", "previous_response_id", "usage")),
         **{name: given.get(name, default) for name, default in defaults.items()},
     }

@@ -5,11 +5,11 @@ from typing import Annotated, Any, Literal, Self
 from fastapi.exceptions import RequestValidationError
 from pydantic import ConfigDict, Field, ValidationError, model_validator
 
-from quorum.server.routes import Body, MaxTokens, Text
+from quorum.server.routes import Body, MaxTokens, Store, Text
 from quorum.server.routes.chat.request import MAX_MESSAGES, ChatRequest, Name, Part, only_text
 
 _STATEFUL = ("previous_response_id", "conversation", "prompt", "background")
-_IGNORED = ("include", "truncation", "max_tool_calls", "top_logprobs", "stream_options", "store", "metadata")
+_IGNORED = ("include", "truncation", "max_tool_calls", "top_logprobs", "stream_options", "metadata")
 
 
 class InputText(Part):
@@ -85,6 +85,7 @@ class ResponsesRequest(Body):
     reasoning: ReasoningOptions | None = None
     max_output_tokens: MaxTokens | None = None
     stream: bool | None = False
+    store: Store = None
 
     @model_validator(mode="after")
     def _check(self) -> Self:
