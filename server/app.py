@@ -24,11 +24,12 @@ from quorum.server.clients.api_keys import ApiKeys
 from quorum.server.clients.connection import BoundedProtocol
 from quorum.server.defaults import default_n
 from quorum.server.errors import handle_http_error, handle_invalid_request
+from quorum.server.history.access import shows_token
 from quorum.server.history.store import SolveHistory
 from quorum.server.metrics import ServerMetrics
 from quorum.server.middleware.idempotency import Idempotency
 from quorum.server.middleware.requests import JsonLines, RequestMiddleware
-from quorum.server.routes import candidates, chat, operations, page, solve
+from quorum.server.routes import candidates, chat, operations, page, solve, solves
 from quorum.server.routes.openapi import openapi_document
 from quorum.server.service import Service
 from quorum.server.settings import ServeSettings
@@ -90,7 +91,7 @@ def create_app(
     )
     app.state.service = service
     app.state.idempotency = Idempotency()
-    for routes in (solve, candidates, chat, page, operations):
+    for routes in (solve, candidates, chat, solves, page, operations):
         app.router.routes += routes.router.routes  # `include_router` would search each router for every request
     app.mount("/page", page.PAGE)
     app.openapi = cache(lambda: openapi_document(app, has_keys=bool(settings.keys)))  # type: ignore[method-assign]
@@ -101,7 +102,7 @@ def create_app(
         app.add_middleware(
             CORSMiddleware,
             allow_origins=settings.cors_origins,
-            allow_methods=("GET", "POST"),
+            allow_methods=("GET", "POST", "DELETE"),
             allow_headers=("*",),  # OpenAI's client sends some of its own
         )
     return app
@@ -157,6 +158,11 @@ def serve(app: FastAPI, settings: ServeSettings) -> None:
     host, port = listening.getsockname()[:2]
     address = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
     print(f"serving http://{address} (Ctrl-C to stop). Loading models ...", file=sys.stderr, flush=True)
+    service: Service = app.state.service
+    has_token = service.history is not None and not settings.keys
+    if has_token and shows_token(listening, has_remote_users=settings.open_to_all or bool(settings.hosts)):
+        link = f"http://{address}/#token={service.history_access.token}"
+        print(f"The page with your history (keep this link private): {link}", file=sys.stderr, flush=True)
     config = uvicorn.Config(
         app,
         http=BoundedProtocol,
@@ -170,7 +176,6 @@ def serve(app: FastAPI, settings: ServeSettings) -> None:
         timeout_graceful_shutdown=int(settings.drain_s) + LAST_ANSWERS_S,
         backlog=BACKLOG,
     )
-    service: Service = app.state.service
     gc.freeze()  # visiting all modules would delay requests by up to 80 ms
     with asyncio.Runner(loop_factory=config.get_loop_factory()) as runner:
         runner.run(DrainingServer(config, service).serve(sockets=[listening]))

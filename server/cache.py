@@ -32,3 +32,7 @@ class Cache:
         self.num_bytes += len(value)
         while len(self._entries) > self._max_entries or self.num_bytes > self._max_bytes:
             self.num_bytes -= len(self._entries.popitem(last=False)[1])
+
+    def forget(self, *, containing: bytes) -> None:
+        for key in [key for key, value in self._entries.items() if containing in value]:
+            self.num_bytes -= len(self._entries.pop(key))

@@ -22,6 +22,7 @@ from quorum.server.clients.request_context import RequestContext, context_of
 from quorum.server.defaults import default_n, request_defaults, score_timeout_s, token_limit
 from quorum.server.errors import retry_later
 from quorum.server.health import ModelServerHealth
+from quorum.server.history.access import HistoryAccess
 from quorum.server.history.store import SolveHistory
 from quorum.server.metrics import ServerMetrics
 from quorum.server.settings import ServeSettings
@@ -49,6 +50,7 @@ class Service:
         text_admission: limits the requests at `text_worker`.
         tool_turns: see `quorum.server.routes.chat.tool_turns`.
         history: stores solves; None if it is off.
+        history_access: who may use it if there are no API keys.
         turn: held by a request whose body is checked. The event loop then serves all connections before the next one,
             so that health checks don't wait for a burst of requests.
         num_large_bodies: requests with a large body, from its arrival to the response.
@@ -65,6 +67,7 @@ class Service:
     cache: Cache
     tool_turns: Cache = field(default_factory=lambda: Cache(max_entries=MAX_TOOL_TURNS))
     history: SolveHistory | None = None
+    history_access: HistoryAccess = field(default_factory=HistoryAccess)
     turn: asyncio.Lock = field(default_factory=asyncio.Lock)
     model_server: ModelServerHealth = field(default_factory=ModelServerHealth)
     num_large_bodies: int = 0

@@ -14,5 +14,4 @@ PATHS = list(DOCUMENT["paths"])
 
 def statuses(path: str) -> frozenset[int]:
     """The documented statuses of a path."""
-    (operation,) = DOCUMENT["paths"][path].values()
-    return frozenset(map(int, operation["responses"]))
+    return frozenset(int(status) for operation in DOCUMENT["paths"][path].values() for status in operation["responses"])

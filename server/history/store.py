@@ -11,6 +11,7 @@ import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
@@ -145,7 +146,7 @@ class SolveHistory:
         return history
 
     def record(self, solve: SolveRecord) -> bool:
-        """Queue a solve for writing, unless its ID is stored already. Never blocks.
+        """Queue a solve for writing. If its ID is stored already, that entry becomes the newest. Never blocks.
 
         Returns:
             Whether `find` will have it. False if the database has failed for so long that too many solves wait.
@@ -184,6 +185,15 @@ class SolveHistory:
             return list_solves(self._engine, owner=owner, limit=limit, before=before)
 
         return await self._ask(read)
+
+    async def delete(self, solve_id: str, *, owner: str = "") -> bool:
+        """Delete one solve of an owner. Returns False if there is none. Raises Unavailable."""
+
+        def delete() -> bool:
+            self._write()
+            return delete_solve(self._engine, solve_id, owner=owner)
+
+        return await self._ask(delete)
 
     def close(self) -> None:
         """Write the solves that wait, and disconnect. Blocks."""
@@ -248,8 +258,8 @@ class SolveHistory:
         except TimeoutError as error:
             raise Unavailable(f"The history did not respond within {READ_TIMEOUT_S:g} seconds.") from error
         except SQLAlchemyError as error:
-            _LOG.error("history read failed", extra={"fields": {"error": type(error).__name__}})
-            raise Unavailable("The history cannot be read right now.") from error
+            _LOG.error("history request failed", extra={"fields": {"error": type(error).__name__}})
+            raise Unavailable("The history cannot be used right now.") from error
 
 
 # The columns are for manual SQL queries. `record` holds the whole solve as ASCII JSON, because PostgreSQL refuses NUL
@@ -311,10 +321,11 @@ def _doubts_of(row: Mapping[str, Any]) -> list[str]:
 
 
 def _insert(engine: Engine, rows: Sequence[Mapping[str, Any]]) -> None:
-    """Add the rows whose IDs are new."""
+    """Add rows. One whose ID is there already only gets the new time."""
     insert = sqlite.insert(SOLVES) if engine.dialect.name == "sqlite" else postgresql.insert(SOLVES)
+    renewed = {"created_us": insert.excluded.created_us}
     with engine.begin() as connection:
-        connection.execute(insert.on_conflict_do_nothing(), rows)
+        connection.execute(insert.on_conflict_do_update(index_elements=["id"], set_=renewed), rows)
 
 
 def find_solve(engine: Engine, solve_id: str, *, owner: str) -> SolveRecord | None:
@@ -362,6 +373,18 @@ def purge(engine: Engine, *, now_us: int, max_age_days: float | None, max_solves
             if last_kept is not None:
                 num_deleted += connection.execute(sql.delete(SOLVES).where(_older_than(last_kept))).rowcount
     return num_deleted
+
+
+def delete_solve(engine: Engine, solve_id: str, *, owner: str) -> bool:
+    """Returns False if there is no solve with this ID, or it belongs to another owner."""
+    if ID.fullmatch(solve_id) is None:
+        return False
+    with engine.begin() as connection:
+        deleted = connection.execute(sql.delete(SOLVES).where(SOLVES.c.id == solve_id, SOLVES.c.owner == owner))
+    if deleted.rowcount and engine.dialect.name == "sqlite":  # its write-ahead log still has the text
+        with closing(engine.raw_connection()) as without_transaction:
+            without_transaction.cursor().execute("PRAGMA wal_checkpoint(TRUNCATE)")
+    return deleted.rowcount > 0
 
 
 def _older_than(solve: Sequence[Any]) -> sql.ColumnElement[bool]:
@@ -436,6 +459,7 @@ def _prepare(connection: sqlite3.Connection, _: Any) -> None:
     connection.isolation_level = None  # otherwise the driver begins transactions itself, but not for CREATE TABLE
     _write_ahead(connection)
     connection.execute("PRAGMA synchronous = NORMAL")
+    connection.execute("PRAGMA secure_delete = ON")  # overwrites deleted text
 
 
 def _write_ahead(connection: sqlite3.Connection) -> None:

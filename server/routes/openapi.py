@@ -14,6 +14,7 @@ from quorum.server.middleware.requests import OPEN_PATHS
 ERRORS = {
     400: "The body is not valid JSON.",
     401: "The API key is missing or invalid.",
+    403: "Without API keys, the history is only for the server's own account, or for its token.",
     404: "Not found.",
     408: "The body arrived too slowly.",
     409: "The first request with this `Idempotency-Key` is still running.",
@@ -92,14 +93,15 @@ def openapi_document(app: FastAPI, *, has_keys: bool) -> dict[str, Any]:
             example = examples.get(path, {})
             if "request" in example:
                 operation["requestBody"]["content"]["application/json"]["example"] = example["request"]
-            if "response" in example:
+            if "response" in example and "200" in found:
                 found["200"]["content"]["application/json"]["example"] = example["response"]
             if path not in OPEN_PATHS:
                 found |= {str(status): _error(status) for status in ((401, 421, 503) if has_keys else (421, 503))}
                 operation["security"] = [{"API key": []}] if has_keys else []
             if path.startswith(OPENAI_PATHS):
                 found["422"]["content"] = {"application/json": {"schema": {"type": "object"}}}
-    del document["paths"]["/v1/solves/{id}"]["get"]["responses"]["422"]  # FastAPI's default; any text is a valid ID
+    for operation in document["paths"]["/v1/solves/{id}"].values():
+        del operation["responses"]["422"]  # FastAPI's default; any text is a valid ID
     for unused in ("HTTPValidationError", "ValidationError"):
         del components["schemas"][unused]
     return document

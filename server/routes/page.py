@@ -1,26 +1,21 @@
-"""The web page, and what it shows beside answers: explanations and the history."""
+"""The web page, and what it shows beside answers."""
 
 import os
 from html import escape
 from importlib.resources import files
 from typing import Annotated, Any, Self
 
-from fastapi import APIRouter, Query
+from fastapi import APIRouter
 from pydantic import Field, model_validator
-from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import HTMLResponse, Response
 from starlette.staticfiles import StaticFiles
 
-from quorum.errors import Unavailable
 from quorum.generator.methods import MAX_ROUNDS
 from quorum.reranking.display.names import meaning
 from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import ALIASES, DEFAULT_K, DEFAULT_TOP_N, STRATEGIES
-from quorum.server.clients.request_context import context_of
 from quorum.server.defaults import default_stop
-from quorum.server.errors import retry_later
-from quorum.server.history.store import CURSOR, PageCursor, SolveHistory
 from quorum.server.middleware.body import JsonRoute
 from quorum.server.routes import MAX_N, MAX_QUESTION, Answer, Body, K, Score, Seed, TopN
 from quorum.server.routes.openapi import BODY_ERRORS, responses
@@ -65,6 +60,7 @@ async def index(request: Request) -> Response:
     text = (_FOLDER / "index.html").read_text(encoding="utf-8").replace("<!-- strategies -->", options)
     service = service_of(request)
     text = text.replace("{default_n}", str(service.default_n)).replace("{max_question}", str(MAX_QUESTION))
+    text = text.replace("{has_history}", "false" if service.history is None else "true")
     for name in ("default_k", "default_top_n", "default_seed"):
         text = text.replace(f"{{{name}}}", str(getattr(service.settings, name)))
     if service.worker.models or service.settings.default_stop is not None:
@@ -80,42 +76,6 @@ def _in_words(name: str) -> str:
     if name in usual and usual[name] not in meaning(name, 0):
         return f"{usual[name]}: {meaning(name, 0)}"
     return meaning(name, 0)
-
-
-@router.get("/v1/solves", tags=["History"], summary="List solved questions", responses=responses(404, 422))
-async def list_solves(
-    request: Request,
-    limit: Annotated[int, Query(ge=1, le=100)] = 20,
-    before: Annotated[str | None, Query(pattern=CURSOR.pattern, description="`next` of the previous page.")] = None,
-) -> Response:
-    """Your questions, newest first. `next` is null on the last page."""
-    cursor = None if before is None else PageCursor.parse(before)
-    try:
-        page = _history(request).page(owner=context_of(request).caller.name, limit=limit, before=cursor)
-        solves, following = await page
-    except Unavailable as error:
-        raise retry_later(503, str(error), 2) from error
-    next_page = None if following is None else str(following)
-    return json_response({"solves": solves, "next": next_page})
-
-
-@router.get("/v1/solves/{id}", tags=["History"], summary="Get a solved question", responses=responses(404))
-async def get_solve(request: Request, id: str) -> Response:
-    """One question with its settings, answer and all candidates."""
-    try:
-        found = await _history(request).find(id, owner=context_of(request).caller.name)
-    except Unavailable as error:
-        raise retry_later(503, str(error), 2) from error
-    if found is None:
-        raise HTTPException(404, "There is no solve with this ID.")
-    return json_response(found.as_dict())
-
-
-def _history(request: Request) -> SolveHistory:
-    history = service_of(request).history
-    if history is None:
-        raise HTTPException(404, "The history is turned off.")
-    return history
 
 
 Sample = Annotated[int, Field(ge=0, lt=MAX_N * MAX_ROUNDS)]

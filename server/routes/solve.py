@@ -234,7 +234,7 @@ class QuestionRun:
         return {"id": new_id(), **solved, "notes": notes}
 
     def _reply(self, answer: dict[str, Any], *, is_cached: bool) -> dict[str, Any]:
-        """Add the answer to the history. A cached one too, since the history may have deleted it meanwhile."""
+        """Add the answer to the history. A cached one moves to the top, or comes back if it was dropped."""
         reply = {"id": answer["id"], "request_id": self.context.request_id, "cached": is_cached, **answer}
         if self.context.is_private:
             return {**reply, "id": None}

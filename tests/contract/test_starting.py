@@ -24,12 +24,10 @@ def load_slowly() -> Models:
 def test_they_get_the_defaults_of_the_models(tmp_path: Path) -> None:
     settings = load_settings(None, {}, [f"history.url=sqlite:///{tmp_path}/solves.sqlite"])
     app = create_app(settings, load_slowly, history=SolveHistory.open(settings.history))
-    with TestClient(app, base_url="http://localhost") as client:
-        while (response := client.post("/v1/solve", json={"question": "?", "n": 2})).status_code == 503:
-            time.sleep(0.1)  # a busy machine loads the models for longer than a request waits
-        solved = response.json()
-        while (found := client.get(f"/v1/solves/{solved['id']}")).status_code == 404:  # written in the background
-            time.sleep(0.05)
+    headers = {"authorization": f"Bearer {app.state.service.history_access.token}"}
+    with TestClient(app, base_url="http://localhost", headers=headers) as client:
+        solved = client.post("/v1/solve", json={"question": "?", "n": 2}).json()
+        found = client.get(f"/v1/solves/{solved['id']}")
     assert {name: found.json()["settings"][name] for name in ("temperature", "max_tokens")} == {
         "temperature": 1.0,
         "max_tokens": 33,

@@ -102,12 +102,13 @@ def test_invalid_requests(url: str, path: str, status: int) -> None:
 
 def test_identical_requests_are_cached(url: str) -> None:
     first = solve(url, "The same?", seed=5)
+    solve(url, "Between?")
     again = solve(url, "The same?", seed=5)
     assert (first["cached"], again["cached"]) == (False, True)
     assert again["request_id"] != first["request_id"]
     assert {**again, "request_id": "", "cached": False} == {**first, "request_id": ""}
     stored = [solve["question"] for solve in get(f"{url}/v1/solves?limit=20")["solves"]]
-    assert stored.count("The same?") == 1
+    assert (stored[0], stored.count("The same?")) == ("The same?", 1)
 
 
 @pytest.mark.parametrize("changed", [{"seed": 6}, {"n": 5}, {"temperature": 0.7}, {"strategy": "maj1"}, {"k": 3}])

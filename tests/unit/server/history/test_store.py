@@ -176,6 +176,12 @@ def test_owners_see_only_their_own_solves(engine: Engine) -> None:
     assert stored.list_solves(engine, owner="", limit=5) == ([], None)
 
 
+def test_owners_delete_only_their_own_solves(engine: Engine) -> None:
+    add_solve(engine, solve(id="a", owner="ann"))
+    asked = [("a", "bob"), ("a", ""), ("\0", "ann"), ("a", "ann"), ("a", "ann")]
+    assert [stored.delete_solve(engine, id, owner=owner) for id, owner in asked] == [False, False, False, True, False]
+
+
 def test_pages_list_everything_once_during_writes(engine: Engine) -> None:
     """Ten solves, four of them of the same microsecond; a new one comes after each page."""
     times = [1, 2, 3, 3, 3, 3, 4, 5, 6, 7]
