@@ -41,8 +41,12 @@ class Cluster:
 
     @property
     def answer(self) -> str | None:
-        """The answer as written by the lowest sample that can stand for the cluster."""
-        return self.representatives[0].answer
+        """The most frequent spelling of the answer. Ties: the lowest sample that can stand for the cluster."""
+        return self._spellings.most_common(1)[0][0]
+
+    @cached_property
+    def _spellings(self) -> Counter[str | None]:
+        return Counter(candidate.answer for candidate in self.representatives)
 
     @cached_property
     def representatives(self) -> tuple[Candidate, ...]:
@@ -92,9 +96,12 @@ class Cluster:
 
     @property
     def best(self) -> Candidate:
-        """The best-scored representative. Ties: the most frequent structured reply, then the lowest sample."""
-        counts = Counter(c.generation for c in self.candidates if c.is_literal)
-        return max(self.representatives, key=lambda c: (c.score if is_scored(c) else -1.0, counts[c.generation]))
+        """The best-scored representative. Ties: the most frequent spelling or structured reply, the lowest sample."""
+        replies = Counter(c.generation for c in self.candidates if c.is_literal)
+        return max(
+            self.representatives,
+            key=lambda c: (c.score if is_scored(c) else -1.0, self._spellings[c.answer], replies[c.generation]),
+        )
 
 
 def is_scored(candidate: Candidate) -> bool:

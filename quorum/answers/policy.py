@@ -24,8 +24,10 @@ class Policy:
 
     Attributes:
         percent: whether `50%` equals 50 ("number"), 0.5 ("fraction"), or neither ("distinct").
-        units: whether a unit after a number is ignored ("ignore") or part of the answer ("keep").
-        list_order: whether the lists `1, 2` and `2, 1` are equal ("ignore") or not ("keep").
+        units: whether a missing unit is ignored, so that 5 matches `5 cm` ("ignore"), or not ("keep"). Two units that
+            differ never match.
+        list_order: whether the lists `1, 2` and `2, 1` are equal unless the problem asks for an order ("ignore"), or
+            never ("keep").
         interval_or_tuple: whether `(1, 2)` is a pair ("tuple"), an open interval ("interval"), or both ("either").
         significant_digits: round every number to this many significant digits first; None compares exactly.
         unfinished_reasoning: whether an answer marked at the end of reasoning that never closes is no answer ("skip")

@@ -7,7 +7,7 @@ the other samples of its problem.
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from quorum.answers.comparing.asked import as_asked
+from quorum.answers.comparing.asked import as_shown
 from quorum.answers.comparing.choices import has_choices
 from quorum.answers.finding.boxes import is_empty_box
 from quorum.answers.finding.calculations import with_calculation
@@ -243,4 +243,4 @@ class _Sample:
     def _asked(self, answer: str | None) -> str | None:
         if answer is None or is_empty_box(answer):
             return None
-        return answer if self.problem is None or self.as_written else as_asked(answer, self.problem)
+        return answer if self.problem is None or self.as_written else as_shown(answer, self.problem)

@@ -11,8 +11,9 @@ from quorum.answers.comparing.choices import as_choice, choice_texts
 from quorum.answers.comparing.copies import COPY, FORMULA, leaves_work_undone
 from quorum.answers.comparing.differences import says_something_else
 from quorum.answers.comparing.echoes import without_echo
-from quorum.answers.comparing.keys import canonical, key_of, syntax_tree
+from quorum.answers.comparing.keys import IN_ORDER, canonical, key_of, syntax_tree
 from quorum.answers.comparing.numeric import INTEGER_LETTERS
+from quorum.answers.comparing.order import asks_order
 from quorum.answers.comparing.puzzles import INTEGER, graded_puzzle
 from quorum.answers.guard import guarded
 from quorum.answers.parsing import nodes
@@ -27,17 +28,31 @@ from quorum.answers.policy import Policy
 _MAX_REWRITTEN = 500  # characters
 
 
-@guarded(lambda answer: f"{answer} {_UNDECIDED}", "its grade is unknown")
 def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
-    """Write an answer in the form that the problem asks for; most problems leave it unchanged.
+    """Write an answer in the form in which it is compared; most problems leave it unchanged.
 
     With `(C) 42` among the choices, `C. 42`, `(C)` and `42` are all `C`, and `A, C and D` is `ACD`. After "Find m + n",
-    `m + n = 11` is 11. docs/answers.md has examples. Apply this to the expected answer as well.
+    `m + n = 11` is 11. After "Sort", a list gets the remark that its order counts. docs/answers.md has examples.
+    Apply this to the expected answer as well.
 
     Args:
         expected: given for grading only. Variables may then be renamed, so the result is not meant to be shown.
             An answer that only hands the question back becomes `COPY`, and so does one that breaks a puzzle's rules.
     """
+    asked = as_shown(answer.removesuffix(IN_ORDER), problem, expected=expected)
+    return asked + IN_ORDER if _MAY_BE_LIST.search(asked) and asks_order(problem) and _is_list(asked) else asked
+
+
+_MAY_BE_LIST = re.compile(r"[,;，、；]|\b(?:and|or)\b")
+
+
+def _is_list(answer: str) -> bool:
+    return canonical(answer + IN_ORDER, Policy()).key != key_of(answer)
+
+
+@guarded(lambda answer: f"{answer} {_UNDECIDED}", "its grade is unknown")
+def as_shown(answer: str, problem: str, *, expected: str | None = None) -> str:
+    """`as_asked` without the remark on a list's order."""
     if expected and (puzzle := graded_puzzle(problem, expected)):
         return puzzle.target if answer == expected else puzzle.reached_by(answer) or COPY
     asked = _finished(answer, problem) if answer == expected else _in_asked_form(answer, problem, expected)

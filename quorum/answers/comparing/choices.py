@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 
 from quorum.answers.comparing.keys import canonical
+from quorum.answers.comparing.order import asks_order
 from quorum.answers.parsing.cleaning import clean, tidy
 from quorum.answers.policy import Policy
 
@@ -47,7 +48,7 @@ def as_choice(answer: str, problem: str, expected: str | None) -> str | None:
     """
     choices = _choices(problem)
     if (choices or (expected and _SEVERAL.fullmatch(expected))) and (several := _several_letters(answer)):
-        return several
+        return several if asks_order(problem) else "".join(sorted(several))
     if choices:
         return _letter(answer, choices)
     if expected is not None and (wanted := _NAMED_VALUE.fullmatch(expected.strip())):
@@ -131,7 +132,7 @@ def _unformatted(answer: str) -> str:
 
 
 def _several_letters(answer: str) -> str | None:
-    """The letters of several choices in order: `ACD` for `A, D and C`; None if the answer is anything else."""
+    """The letters of several choices: `ADC` for `A, D and C`; None if the answer is anything else."""
     text = _unformatted(answer)
     letters = re.findall("[A-K]", text) if _SEVERAL.fullmatch(text) else []
-    return "".join(sorted(letters)) if len(set(letters)) == len(letters) > 1 else None
+    return "".join(letters) if len(set(letters)) == len(letters) > 1 else None

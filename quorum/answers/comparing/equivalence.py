@@ -1,15 +1,18 @@
 """Compare answers: grade one against the expected answer, or cluster many.
 
-Every answer has a canonical key that depends only on its own text and the policy. Two answers are equal when their
-keys are equal, so equality is reflexive, symmetric and transitive by construction.
+Every answer has a canonical key and perhaps a unit, which depend only on its own text and the policy. A cluster is the
+answers with one key and one unit, so equality in a vote is reflexive, symmetric and transitive by construction. A
+missing unit is filled in first: in a vote from the other samples, and in a grade from the other side.
 """
 
-from collections.abc import Sequence
+from collections import Counter, defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 
 from quorum.answers.comparing.asked import as_asked, as_graded
 from quorum.answers.comparing.keys import Canonical, canonical
+from quorum.answers.comparing.measures import Powers, Unit
 from quorum.answers.comparing.tolerance import is_within
 from quorum.answers.policy import Policy
 
@@ -70,25 +73,57 @@ def is_settled(*, candidate: str, expected: str, policy: Policy = Policy()) -> b
 
 
 def cluster(answers: Sequence[str | None], *, policy: Policy = Policy()) -> list[int | None]:
-    """Number the clusters of equivalent answers by first appearance; None stays None."""
+    """Number the clusters of equivalent answers by first appearance; None stays None.
+
+    Pass every sample's answer, also repeated ones: `5` joins `5 m` or `5 km`, whichever is more frequent.
+    """
     return list(group(answers, policy=policy).labels)
 
 
 def group(answers: Sequence[str | None], *, expected: str | None = None, policy: Policy = Policy()) -> Grouping:
     """Cluster the answers to one problem and find the cluster that equals the expected answer."""
     forms = {answer: canonical(answer, policy) for answer in dict.fromkeys(answers) if answer is not None}
-    numbers: dict[str, int] = {}
-    labels = tuple(None if a is None else numbers.setdefault(forms[a].key, len(numbers)) for a in answers)
+    units = _voting_units(forms, Counter(answers))
+    numbers: dict[tuple[str, Powers | None], int] = {}
+    label_of = {a: numbers.setdefault((form.key, units.get(a)), len(numbers)) for a, form in forms.items()}
+    labels = tuple(None if answer is None else label_of[answer] for answer in answers)
     if expected is None:
         return Grouping(labels, None, 0)
     reference = canonical(expected, policy)
     graded = {answer: _compare(form, reference, policy) for answer, form in forms.items()}
     grades = [Grade.UNEQUAL if answer is None else graded[answer] for answer in answers]
-    are_right = tuple(grade is Grade.EQUAL for grade in grades) if policy.tolerance else ()
-    return Grouping(labels, numbers.get(reference.key), grades.count(Grade.UNKNOWN), are_right)
+    are_right = tuple(grade is Grade.EQUAL for grade in grades)
+    equal = (label_of[a] for a, form in forms.items() if form.key == reference.key and graded[a] is Grade.EQUAL)
+    correct = next(equal, None)
+    is_plain = not policy.tolerance and are_right == tuple(label == correct and label is not None for label in labels)
+    return Grouping(labels, correct, grades.count(Grade.UNKNOWN), () if is_plain else are_right)
+
+
+def _voting_units(forms: Mapping[str, Canonical], counts: Mapping[str | None, int]) -> dict[str, Powers | None]:
+    """The unit with which each answer votes, for the values that have any."""
+    stated = defaultdict[str, Counter[Unit]](Counter)
+    for answer, form in forms.items():
+        if form.unit is not None:
+            stated[form.key][form.unit] += counts[answer]
+    return {answer: _completed(form.unit, stated[form.key]) for answer, form in forms.items() if form.key in stated}
+
+
+def _completed(unit: Unit | None, stated: Mapping[Unit, int]) -> Powers | None:
+    """A missing or short unit becomes the most frequent one that it may stand for. In a tie, it stays as it is."""
+    votes = Counter[Powers | None]()
+    for other, count in stated.items():
+        if unit is None:
+            votes[_completed(other, stated)] += count
+        elif other.short == unit.powers:
+            votes[other.powers] += count
+    leaders = [powers for powers, count in votes.items() if count == max(votes.values())]
+    if len(leaders) == 1:
+        return leaders[0]
+    return None if unit is None else unit.powers
 
 
 def _compare(answer: Canonical, expected: Canonical, policy: Policy) -> Grade:
     if answer.key == expected.key or (policy.tolerance and is_within(answer.key, expected.key, str(policy.tolerance))):
-        return Grade.EQUAL
+        has_other_unit = answer.unit and expected.unit and not answer.unit.matches(expected.unit)
+        return Grade.UNEQUAL if has_other_unit else Grade.EQUAL
     return Grade.UNEQUAL if answer.decided and expected.decided else Grade.UNKNOWN

@@ -1,12 +1,13 @@
-"""Compute the canonical key of an answer. Two answers are equal if and only if their keys are."""
+"""Compute the canonical key of an answer. Two answers have the same value if and only if their keys are equal."""
 
 import re
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 
 from flint import fmpq
 
+from quorum.answers.comparing.measures import Unit, stated_unit
 from quorum.answers.comparing.numeric import is_infinite, is_near, is_rounded, scalar_key
 from quorum.answers.comparing.regions import REALS, Region, region_key, set_key
 from quorum.answers.comparing.relations import (
@@ -345,6 +346,7 @@ def _in_order_of_names(names: Node, values: Node) -> Node | None:
 
 
 MAX_PARSED = 4_000  # characters; longer answers are not parsed
+IN_ORDER = " (in this order)"  # after a list whose order counts; see `as_asked`
 
 _INTEGER = re.compile(r"-?[0-9]{1,18}")
 _DECIMAL = re.compile(r"-?(?=[0-9.]{1,12}\Z)(?:[0-9]{1,10}(?:\.[0-9]{0,10})?|\.[0-9]{1,10})")
@@ -376,12 +378,14 @@ class Canonical:
     """The canonical form of one answer.
 
     Attributes:
-        key: equal for equal answers.
+        key: equal for equal values.
         decided: False for mathematics that cannot be evaluated; the key is then the answer's text.
+        unit: the unit that the answer states, if the key leaves it out.
     """
 
     key: str
     decided: bool
+    unit: Unit | None = None
 
 
 def canonical(text: str, policy: Policy) -> Canonical:
@@ -401,26 +405,33 @@ _unknown_on_error = guarded(lambda text: Canonical(f"text:{text}", False), "its 
 @lru_cache(maxsize=4_096)
 @_unknown_on_error
 def _canonical(text: str, policy: Policy) -> Canonical:
+    if text.endswith(IN_ORDER):
+        listed = _canonical(text.removesuffix(IN_ORDER), replace(policy, list_order="keep"))
+        return _as_tuple(listed, syntax_tree(text.removesuffix(IN_ORDER)), policy)
     cleaned = _bare(text)
     if len(cleaned) < 40 and (ordinal := _ORDINAL.fullmatch(cleaned)):
         cleaned = ordinal[1] or ordinal[2] or ordinal[3] or ordinal[4]
     simple = _simple_number(cleaned) if policy.significant_digits is None else None
     if simple is not None:
-        return Canonical(simple, True)
+        return Canonical(simple, True, stated_unit(text, None))
     cleaned = in_symbols(cleaned)
     if (surface := _surface_key(cleaned)) is not None:
         return Canonical(surface, True)
     if cleaned[:1] in _LABEL_STARTS:
         cleaned = _LABELLED.sub("", cleaned, count=1)
-    if (key := _parsed_key(cleaned, policy)) is not None:
-        return Canonical(key, True)
-    if (
-        (result := concluded(cleaned))
-        and (key := _parsed_key(clean(without_name(result)), policy))
-        and "text:" not in key
-    ):
-        return Canonical(key, True)
+    if (form := _parsed(cleaned, text, policy)) is not None:
+        return form
+    result = concluded(cleaned)
+    if result and (form := _parsed(clean(without_name(result)), text, policy)) and "text:" not in form.key:
+        return form
     return _as_text(cleaned)
+
+
+def _as_tuple(listed: Canonical, tree: Node | None, policy: Policy) -> Canonical:
+    """Where the order counts, `2, 5, 7` and `{2, 5, 7}` are the tuple `(2, 5, 7)`."""
+    if isinstance(tree, nodes.Sequence) and tree.kind == "set" and listed.key.startswith("{"):
+        listed = replace(listed, key=_list_key(tree.items, ",", replace(policy, list_order="keep")))
+    return replace(listed, key=f"({listed.key[1:-1]})") if listed.key.startswith("[") else listed
 
 
 def _bare(text: str) -> str:
@@ -453,9 +464,10 @@ def syntax_tree(text: str) -> Node | None:
     return None
 
 
-def _parsed_key(cleaned: str, policy: Policy) -> str | None:
+def _parsed(cleaned: str, text: str, policy: Policy) -> Canonical | None:
     try:
-        return node_key(parse(cleaned), policy)
+        tree = parse(cleaned)
+        return Canonical(node_key(tree, policy), True, stated_unit(text, tree))
     except (ParseError, Unevaluable, Inaccurate):
         return None
 

@@ -40,7 +40,7 @@ _SYMBOLS = {
     **dict.fromkeys("₽₩₺₫฿₦₴₪₱₡₲₸₼₾៛", r"\currency "), "✅": " ", "✔": " ", "✓": " ", "☑": " ", "🎉": " ",
     "€": r"\euro ", "£": r"\pounds ", "¥": r"\yen ", "￥": r"\yen ", "₹": r"\rupee ", "“": '"', "”": '"',
     "℃": r"^\circ C", "℉": r"^\circ F", "㎡": "m^2", "㎢": "km^2", "㎥": "m^3", "㎝": "cm", "㎜": "mm", "㎞": "km",
-    "㎏": "kg", "ℓ": "L",
+    "㎏": "kg", "ℓ": "L", "¢": " cents",
     "、": ",", "，": ",", "。": ".", "（": "(", "）": ")", "；": ";", "：": ":", "𝑖": "i", "ℯ": "e", "ⅇ": "e", "ⅈ": "i",
 }  # fmt: skip
 _SPACES = dict.fromkeys(
@@ -111,6 +111,8 @@ def clean(text: str) -> str:
         text = _TIMES_TEN.sub(r"\\times ", text)
     if "p." in text or "math." in text or "py." in text:
         text = _MODULE.sub(lambda found: "ln" if found[1] else "", text)
+    if "sq." in text or "cu." in text:
+        text = text.replace("sq.", "sq ").replace("cu.", "cu ")
     if "mod" in text:
         text = _PLAIN_MODULUS.sub(r"\\pmod", text) if "equiv" in text else text
         text = _MODULUS.sub(lambda found: f"\\pmod{{{found['bracketed'] or found['bare']}}}", text)

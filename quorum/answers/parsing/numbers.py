@@ -29,6 +29,7 @@ UNIT = re.compile(
 )
 _UNIT_SHAPE = re.compile(r"([A-Za-z][A-Za-z.]{0,15})(?:/[A-Za-z]{1,8})?(?:[²³]|\^[23])?")
 _PREPOSITION = re.compile(r"in [A-Za-z]")  # "5 in all" is not 5 inches
+_REST_OF_UNIT = re.compile(r" (?:squared|cubed|(?:an?|each|every) (?:hour|minute|second))\b")
 _PERCENT = re.compile(r"[ \t]{0,2}(?:\\?%|％|percent(?:age)?\b|pct\b)", re.IGNORECASE)
 _NOISE = re.compile(r"(?:[\s*_`>=:：\"'“”‘’«»]|\\[\"'])*")
 _STOP = re.compile(r"<\||</|<[a-z]{2}|\[/?INST\]|\*\*(?![\w({\\$-])|!(?=\s*\Z|\s+[A-Z]|\n)")
@@ -157,6 +158,8 @@ def _with_unit(text: str, value: Value) -> Value:
         if word is None or not UNIT.fullmatch(word[1].rstrip(".")) or _PREPOSITION.match(text, word.start()):
             break
         end = word.end()
+    if end > value.end and (rest := _REST_OF_UNIT.match(text, end)):
+        end = rest.end()
     return Value(value.content + text[value.end : end].rstrip("."), end)
 
 

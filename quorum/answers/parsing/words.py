@@ -129,6 +129,8 @@ def _is_product(part: list[Token], index: int) -> bool:
     before, after = _neighbors(part, index)
     if word.upper() in CURRENCY_CODES and (after.kind == "num" or word.isupper()):
         return False
+    if word in _UNITS and before.value in ("square", "cubic", "per"):
+        return False
     if before.value in FIGURES or (before.kind == "text" and after.kind not in _OPERANDS):
         return False
     if (
