@@ -80,6 +80,29 @@ def cluster(answers: Sequence[str | None], *, policy: Policy = Policy()) -> list
     return list(group(answers, policy=policy).labels)
 
 
+class LiveClusters:
+    """Numbers answers that are shown as they arrive, and so cannot wait for the most frequent unit.
+
+    The numbers are those of `cluster`, except that `5` joins the first of `5 m` and `5 km`.
+    """
+
+    def __init__(self, policy: Policy = Policy()) -> None:
+        self._policy = policy
+        self._clusters: list[set[Canonical]] = []
+
+    def number(self, answer: str) -> int:
+        form = canonical(answer, self._policy)
+        for number, members in enumerate(self._clusters):
+            if all(member.key == form.key and _units_agree(member, form) for member in members):
+                members.add(form)
+                return number
+        self._clusters.append({form})
+        return len(self._clusters) - 1
+
+    def clear(self) -> None:
+        self._clusters.clear()
+
+
 def group(answers: Sequence[str | None], *, expected: str | None = None, policy: Policy = Policy()) -> Grouping:
     """Cluster the answers to one problem and find the cluster that equals the expected answer."""
     forms = {answer: canonical(answer, policy) for answer in dict.fromkeys(answers) if answer is not None}
@@ -122,8 +145,11 @@ def _completed(unit: Unit | None, stated: Mapping[Unit, int]) -> Powers | None:
     return None if unit is None else unit.powers
 
 
+def _units_agree(one: Canonical, other: Canonical) -> bool:
+    return one.unit is None or other.unit is None or one.unit.matches(other.unit)
+
+
 def _compare(answer: Canonical, expected: Canonical, policy: Policy) -> Grade:
     if answer.key == expected.key or (policy.tolerance and is_within(answer.key, expected.key, str(policy.tolerance))):
-        has_other_unit = answer.unit and expected.unit and not answer.unit.matches(expected.unit)
-        return Grade.UNEQUAL if has_other_unit else Grade.EQUAL
+        return Grade.EQUAL if _units_agree(answer, expected) else Grade.UNEQUAL
     return Grade.UNEQUAL if answer.decided and expected.decided else Grade.UNKNOWN

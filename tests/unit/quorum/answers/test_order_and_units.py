@@ -6,6 +6,7 @@ import pytest
 
 import quorum
 from quorum.answers import as_asked, cluster
+from quorum.answers.comparing.equivalence import LiveClusters
 
 
 def is_right(answer: str, expected: str, problem: str = "") -> bool:
@@ -170,6 +171,10 @@ def test_a_bare_number_votes_with_the_most_frequent_unit(answers: list[str], gro
         labels = dict(zip(order, cluster(order), strict=True))
         found = {frozenset(a for a in order if labels[a] == label) for label in labels.values()}
         assert found == set(map(frozenset, groups))
+
+
+def test_answers_that_are_numbered_as_they_arrive_never_mix_units() -> None:
+    assert list(map(LiveClusters().number, ["5", "5 m", "7", "5 km", "5.0", "5 kilometers"])) == [0, 0, 1, 2, 0, 2]
 
 
 def test_a_cluster_shows_its_most_frequent_spelling() -> None:
