@@ -3,7 +3,6 @@ import { byId, copyButton, count, decimal, element, note, printable } from "./do
 import { rich } from "./mathematics.js";
 import { corrected, workedSolution } from "./solutions.js";
 
-const DOUBTFUL = 0.5; // a confidence up to this
 const percent = (share) => Math.round(100 * share) + "%";
 const seconds = (s) => (s < 10 ? s.toFixed(1) : Math.round(s)) + " s";
 
@@ -51,16 +50,17 @@ export function showAnswer(run, explained) {
   const { result } = run;
   const group = explained && run.chosen && explained.clusters.find((one) => one.cluster === run.chosen.number);
   const isProof = !result.abstained && result.answer === null;
-  const isDoubtful = result.answer !== null && result.confidence <= DOUBTFUL;
+  const isDoubtful = result.doubts.length > 0;
   const card = element("div", { class: result.abstained ? "card held" : isDoubtful ? "card doubtful" : "card" });
-  card.append(element("h2", { class: "kicker" }, result.abstained ? "No answer" : isProof ? "Solution" : isDoubtful ? "Uncertain answer" : "Answer"));
+  const [sure, uncertain] = isProof ? ["Solution", "Uncertain solution"] : ["Answer", "Uncertain answer"];
+  card.append(element("h2", { class: "kicker" }, result.abstained ? "No answer" : isDoubtful ? uncertain : sure));
   if (result.answer !== null) {
     card.append(element("p", { class: "value" }, group ? rich(group.answer, explained.formulas) : printable(result.answer)));
   }
   if (result.reason) card.append(element("p", { class: "reason" }, printable(result.reason[0].toUpperCase() + result.reason.slice(1) + ".")));
-  if (isDoubtful) card.append(element("p", { class: "reason" }, "Its support is only " + percent(result.confidence) + ". Check the solution."));
+  if (isDoubtful) card.append(element("p", { class: "reason" }, result.doubts.join(" ") + " Check the solution."));
   if (!result.abstained) {
-    card.append(corrected(result), workedSolution(result, Boolean(explained)));
+    card.append(corrected(result), workedSolution(run, Boolean(explained)));
     const link = new URL("#solve/" + encodeURIComponent(result.id), location.href).href;
     card.append(element("p", { class: "copies" }, ...(isProof ? [] : [copyButton("Copy answer", result.answer)]),
       copyButton("Copy solution", result.solution), ...(result.id ? [copyButton("Copy link", link)] : [])));

@@ -8,10 +8,11 @@ let next = null;
 function entry(solve) {
   const when = new Date(solve.created * 1000);
   const facts = [printable(solve.generator || ""), solve.strategy, count(solve.num_samples, "sample")].filter(Boolean);
-  return element("li", {},
+  const doubt = solve.doubts.length ? element("span", { class: "chip doubtful", title: solve.doubts.join(" ") }, "uncertain") : "";
+  return element("li", doubt ? { class: "doubtful" } : {},
     element("a", { href: "#solve/" + encodeURIComponent(solve.id) }, printable(solve.question)),
     element("span", { class: "answer" }, solve.answer === null ? element("span", { class: "soft" }, "no answer") : printable(solve.answer)),
-    element("span", { class: "soft" }, element("time", { datetime: when.toISOString() }, when.toLocaleString()), " · " + facts.join(" · ")));
+    element("span", { class: "soft" }, element("time", { datetime: when.toISOString() }, when.toLocaleString()), " · " + facts.join(" · "), " ", doubt));
 }
 
 async function load(before) {

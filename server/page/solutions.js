@@ -46,11 +46,11 @@ function solution(same, run) {
   return { node, text, candidate };
 }
 
-async function mark(drawn) {
+async function mark(drawn, question) {
   const texts = drawn.filter(({ candidate }) => candidate.generation && candidate.generation.length <= LONGEST);
   const ask = texts.map(({ candidate: { sample, generation, answer } }) => ({ sample, generation, answer }));
   try {
-    const explained = await post("/v1/explain", { texts: ask });
+    const explained = await post("/v1/explain", { question, texts: ask });
     explained.texts.forEach(({ segments }, i) => texts[i].text.replaceChildren(rich(segments, explained.formulas)));
   } catch {
     // The texts are already shown, only without highlights.
@@ -58,9 +58,10 @@ async function mark(drawn) {
 }
 
 // The chosen solution, for the answer's card.
-export function workedSolution({ sample, solution: generation, answer }, isMarked) {
+export function workedSolution({ question, result }, isMarked) {
+  const { sample, solution: generation, answer } = result;
   const text = element("div", { class: "worked", tabindex: "0", role: "region", "aria-label": "Solution" }, printable(generation || ""));
-  if (isMarked) mark([{ text, candidate: { sample, generation, answer } }]);
+  if (isMarked) mark([{ text, candidate: { sample, generation, answer } }], question);
   return text;
 }
 
@@ -79,7 +80,7 @@ export function solutions(run, samples, explained) {
     shown += drawn.length;
     more.hidden = shown >= all.length;
     more.textContent = "Show more (" + (all.length - shown) + ")";
-    if (!run.isLive && drawn.length) mark(drawn);
+    if (!run.isLive && drawn.length) mark(drawn, run.question);
   }
 
   const update = () => draw(Math.max(AT_ONCE, shown));
