@@ -2,6 +2,7 @@
 import { showAnswer, showStrategies } from "./answer.js";
 import { Clusters } from "./clusters.js";
 import { byId, count, element, note, printable } from "./dom.js";
+import { readForm, withLabels } from "./form.js";
 import { showHistory } from "./history.js";
 import { rich } from "./mathematics.js";
 import "./reports.js";
@@ -13,7 +14,6 @@ const EXAMPLES = [
   "Anton starts with 34 robots. Then he finds 21 more. He gives Mei a fifth of the robots he has. If he puts the same number of robots into each of 11 crates, how many robots does each crate hold?",
   "Fiona buys 5 dozen plates that cost $2 each. There is a sale, and everything is 10% off. How many dollars does she spend?",
 ];
-const NUMBERS = ["n", "temperature", "max_tokens", "k", "top_n", "seed"];
 const MAX_WRITING = 4; // running samples that are shown
 const ANNOUNCE_MS = 1500; // between status updates, for screen readers
 
@@ -24,8 +24,9 @@ let announced = 0;
 let later = 0;
 
 function fail(error) {
-  byId("problem").textContent = error instanceof Failure ? error.message : "Unexpected error: " + error.message;
+  byId("problem").textContent = error instanceof Failure ? withLabels(error.message) : "Unexpected error: " + error.message;
   byId("problem").hidden = false;
+  byId("problem").scrollIntoView({ block: "nearest" });
 }
 
 function standing({ standing: now }) {
@@ -151,7 +152,7 @@ function address(run) {
   shown.hasAddress = true;
 }
 
-async function solve(question, settings) {
+async function solve({ question, settings }) {
   if (working) working.abort();
   const mine = new AbortController();
   working = mine;
@@ -260,12 +261,11 @@ function show(page, hasResult) {
 
 byId("form").addEventListener("submit", (event) => {
   event.preventDefault();
-  const fields = new FormData(byId("form"));
-  const given = NUMBERS.filter((name) => fields.get(name) !== ""); // the server knows the defaults of the others
-  const settings = Object.fromEntries(given.map((name) => [name, Number(fields.get(name))]));
-  for (const name of ["strategy", "stop"]) if (fields.get(name)) settings[name] = fields.get(name);
-  const question = fields.get("question");
-  if (question.trim()) solve(question, settings);
+  try {
+    solve(readForm());
+  } catch (error) {
+    fail(error);
+  }
 });
 byId("question").addEventListener("keydown", (event) => {
   if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) byId("form").requestSubmit();

@@ -7,10 +7,10 @@ async function failure(response) {
   if (response.status === 401) return new Failure("This server needs an API key. Reload the page and enter the key as the password.");
   try {
     const problem = await response.json();
-    const fields = (problem.errors || []).map((e) => (e.pointer || "").replace(/^\//, "") + ": " + e.detail);
+    const fields = (problem.errors || []).map(({ pointer, detail }) => (pointer ? "`" + pointer.slice(1) + "`: " : "") + detail);
+    const reasons = fields.length ? fields : [problem.detail || problem.title];
     const wait = response.headers.get("retry-after");
-    return new Failure([problem.detail || problem.title, ...fields, wait ? "Try again in " + wait + " s." : ""]
-      .filter(Boolean).join(" "));
+    return new Failure([...reasons, wait ? "Try again in " + wait + " s." : ""].filter(Boolean).join(" "));
   } catch {
     return new Failure("The server returned status " + response.status + ".");
   }
