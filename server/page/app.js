@@ -7,7 +7,7 @@ import { showHistory } from "./history.js";
 import { rich } from "./mathematics.js";
 import "./reports.js";
 import { Run, stored } from "./run.js";
-import { Failure, events, get, post } from "./server.js";
+import { Failure, events, get, post, takeToken } from "./server.js";
 
 const EXAMPLES = [
   "Gina has 25 loose muffins and 7 tins with 14 muffins in each tin. She gives 12 muffins to Mateo and gets 22 other muffins back. How many muffins does Gina have now?",
@@ -228,6 +228,7 @@ function leave() {
 
 // Routes on the part of the URL after #: nothing, history, reports or solve/ID.
 async function route() {
+  takeToken();
   const [view, id] = location.hash.slice(1).split("/");
   const page = ["history", "reports"].includes(view) ? view : "ask";
   if (page !== "ask") {

@@ -10,6 +10,11 @@ export function withLabels(message) {
   return message.replace(/`(\w+)`/g, (written, name) => form.elements.namedItem(name)?.labels?.[0].firstChild.textContent.trim() ?? written);
 }
 
+// A strategy as the menu calls it. `name` is what the API calls it.
+export function strategyInWords(name) {
+  return [...form.elements.strategy.options].find((option) => option.value === name)?.text.split(":")[0] ?? name;
+}
+
 function refuse(field, message) {
   if (field.closest("details")) field.closest("details").open = true;
   field.focus();

@@ -1,5 +1,7 @@
 // Requests to the server.
 
+const TOKEN = "token"; // its key in localStorage
+
 // An error whose message is shown to the user.
 export class Failure extends Error {}
 
@@ -16,22 +18,39 @@ async function failure(response) {
   }
 }
 
-async function asked(path, options) {
-  let response;
+async function fetched(path, options) {
   try {
-    response = await fetch(path, options);
+    return await fetch(path, options);
   } catch (error) {
     if (error.name === "AbortError") throw error;
     throw new Failure("Cannot reach the server.");
   }
+}
+
+async function asked(path, options) {
+  const token = path.startsWith("/v1/solves") && localStorage.getItem(TOKEN);
+  let response = await fetched(path, token ? { ...options, headers: { ...options.headers, authorization: "Bearer " + token } } : options);
+  if (token && response.status === 401) { // a server with API keys has taken over this address
+    localStorage.removeItem(TOKEN);
+    response = await fetched(path, options);
+  }
   if (!response.ok) throw await failure(response);
   return response;
+}
+
+// Keeps the token of the link that the server prints, which opens the history. A cookie would also go to other ports.
+export function takeToken() {
+  const [, token] = location.hash.match(/^#token=([\w-]+)$/) || [];
+  if (!token) return;
+  localStorage.setItem(TOKEN, token);
+  history.replaceState(null, "", "#");
 }
 
 const posted = (body, signal) =>
   ({ method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body), signal });
 
 export const get = async (path) => (await asked(path, { headers: { accept: "application/json" } })).json();
+export const remove = (path) => asked(path, { method: "DELETE" });
 export const post = async (path, body, signal) => (await asked(path, posted(body, signal))).json();
 
 // The events of a stream as [name, data] pairs. `EventSource` cannot send a body.
