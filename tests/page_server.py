@@ -1,4 +1,4 @@
-"""Runs a real server with the embedded generator and a simple evaluator in a separate process."""
+"""Runs a real server with a scripted generator and a simple evaluator in a separate process."""
 
 import contextlib
 import hashlib
@@ -13,8 +13,10 @@ from typing import Any
 from quorum.models import Completion, Request, SamplingParams
 from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.base_sampler import BaseSampler
+from quorum.models.scripted import ScriptedEngine
 from quorum.server.worker import Models
 from tests.processes import wait_until
+from tests.stand_in import RIGHT, WRONG
 
 ROOT = Path(__file__).parents[1]
 _EQUATION = re.compile(r"(-?\d+(?:\.\d+)?) ?([-+*/]) ?(-?\d+(?:\.\d+)?) ?= ?(-?\d+(?:\.\d+)?)")
@@ -76,10 +78,9 @@ def going_on(path: Path) -> Path:
     return path.with_suffix(".go")
 
 
-def load_embedded() -> Models:
-    from quorum.loading.by_name import load_generator
-
-    return Models(sampler=load_generator("embedded", device="cpu"), evaluator=EquationEvaluator())
+def load_scripted() -> Models:
+    sampler = ScriptedEngine(lambda prompt, seed: WRONG if seed % 5 == 0 else RIGHT)
+    return Models(sampler=sampler, evaluator=EquationEvaluator())
 
 
 class LoadWritten:
@@ -123,7 +124,7 @@ def main(arguments: list[str]) -> None:
     from quorum.server.settings import ServeSettings
 
     settings = ServeSettings.model_validate(json.loads(arguments[0]))
-    load: Any = LoadWritten(Path(arguments[1])) if len(arguments) > 1 else load_embedded
+    load: Any = LoadWritten(Path(arguments[1])) if len(arguments) > 1 else load_scripted
     history = SolveHistory.open(settings.history) if settings.history.enabled else None
     serve(create_app(settings, load, history=history), settings)
 

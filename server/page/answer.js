@@ -1,5 +1,6 @@
 // The chosen answer with its support, and what each strategy would choose.
 import { byId, copyButton, count, decimal, element, note, printable } from "./dom.js";
+import { strategyInWords, withLabels } from "./form.js";
 import { rich } from "./mathematics.js";
 import { corrected, workedSolution } from "./solutions.js";
 
@@ -12,6 +13,8 @@ const KINDS = {
   "score share": "this answer's share of the samples, weighted by score; not a probability",
   "vote share": "this answer's share of the samples; not a probability",
 };
+
+const inWords = (run, strategy) => strategyInWords(strategy, run.settings);
 
 function fact(term, value, more) {
   return element("div", {}, element("dt", {}, term), element("dd", {}, value, more ? element("small", {}, more) : ""));
@@ -67,11 +70,11 @@ export function showAnswer(run, explained) {
   }
   if (result.usage.num_samples) card.append(facts(run));
   const evaluator = result.models.evaluator ? " · Evaluator: " + printable(result.models.evaluator) : "";
-  card.append(element("p", { class: "made" }, ...(run.byReranker ? ["Chosen by the reranker"] : ["Strategy: ", element("code", {}, result.strategy)]),
+  card.append(element("p", { class: "made" }, run.byReranker ? "Chosen by the reranker" : "Strategy: " + inWords(run, result.strategy),
     " · Generator: " + printable(result.models.generator) + evaluator,
     ...(result.id ? [" · ", element("a", { href: "#solve/" + encodeURIComponent(result.id) }, "Permalink")] : [])));
   const above = byId("about").dataset.notices || ""; // an answer need not repeat them
-  card.append(...result.notes.filter((text) => !above.includes(text)).map(note));
+  card.append(...result.notes.filter((text) => !above.includes(text)).map(withLabels).map(note));
   byId("answer").replaceChildren(card);
 }
 
@@ -79,8 +82,7 @@ export function showStrategies(run, explained) {
   const listed = explained.strategies.filter((row) => run.hasScores || !run.byReranker || !row.needs_scores);
   const isListed = !run.byReranker && listed.some((row) => row.name === run.result.strategy);
   const chosen = run.chosen && explained.clusters.find((one) => one.cluster === run.chosen.number);
-  const own = chosen && !isListed && { label: run.byReranker ? "Reranker" : run.result.strategy,
-    meaning: run.result.description || "", sample: run.result.sample, answer: chosen.answer };
+  const own = chosen && !isListed && { name: run.byReranker ? "reranker" : run.result.strategy, sample: run.result.sample, answer: chosen.answer };
   // If the samples agree, the strategy that was used has chosen without a score.
   const withChoice = (row) => chosen && row.sample === null && isListed && row.name === run.result.strategy
     ? { ...row, sample: run.result.sample, answer: chosen.answer } : row;
@@ -90,8 +92,7 @@ export function showStrategies(run, explained) {
     const used = isListed ? row.name === run.result.strategy : row === own;
     const answer = group === null ? element("span", { class: "soft" }, row.needs_scores ? "no scores" : "no answer") : rich(row.answer, explained.formulas);
     return element("tr", used ? { class: "used" } : {},
-      element("th", { scope: "row" }, row.label, ...(used ? [" ", element("span", { class: "chip good" }, "used")] : [])),
-      element("td", { class: "soft wrap" }, row.meaning),
+      element("th", { scope: "row" }, inWords(run, row.name), ...(used ? [" ", element("span", { class: "chip good" }, "used")] : [])),
       element("td", { class: same || group === null ? "wrap" : "wrap differs" }, answer),
       element("td", { class: "number" }, group ? String(run.votes(group)) : ""),
       element("td", { class: "number" }, group && run.hasScores && run.scores(group).length ? decimal(run.sum(group), 2) : ""),

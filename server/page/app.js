@@ -2,7 +2,7 @@
 import { showAnswer, showStrategies } from "./answer.js";
 import { Clusters } from "./clusters.js";
 import { byId, count, element, note, printable } from "./dom.js";
-import { readForm, withLabels } from "./form.js";
+import { fillForm, readForm, withLabels } from "./form.js";
 import { showHistory } from "./history.js";
 import { rich } from "./mathematics.js";
 import "./reports.js";
@@ -17,8 +17,10 @@ const EXAMPLES = [
 const MAX_WRITING = 4; // running samples that are shown
 const ANNOUNCE_MS = 1500; // between status updates, for screen readers
 
-let shown = null; // the result on the page: {run, clusters}. It stays while the user looks at the history or reports
-let working = null; // AbortController of the running solve
+let shown = null; // the result on the page: {run, clusters}
+let latest = null; // the run of the last question, until its result has an address. Navigating never cancels it
+let working = null; // AbortController of its solve
+let recalled = null; // the question that an entry of the history has put into the form
 let frame = 0;
 let announced = 0;
 let later = 0;
@@ -53,9 +55,7 @@ function writing(run) {
 
 function sentence(run) {
   const num = run.candidates.size + run.numFailed;
-  const noun = run.stage === "programs" ? "short program" : "sample";
-  const drawn = run.stage === "programs" ? count(num, noun)
-    : num + " of " + count(run.settings.n, noun) + (run.stage ? " in words" : "") + (run.round ? " in round " + run.round : "");
+  const drawn = num + " of " + count(run.settings.n, "sample") + (run.round ? " in round " + run.round : "");
   const [leader] = run.ordered();
   const leading = leader ? "; " + printable(leader.answer).slice(0, 80) + " leads with " + count(run.votes(leader), "vote") : "";
   if (run.phase === "sampling") return drawn + (run.numRunning ? ", " + run.numRunning + " running" : "") + (standing(run) || leading);
@@ -69,7 +69,7 @@ function sentence(run) {
   const numCancelled = run.result.usage.num_cancelled;
   const early = (["decided", "settled"].includes(run.result.stopped) ? ", stopped early because " + why : "") +
     (numCancelled ? "; " + count(numCancelled, "sample") + " cancelled" : "");
-  return "Done: " + count(run.candidates.size, noun) + ", " + count(run.groups.size, "answer") + failed + early;
+  return "Done: " + count(run.candidates.size, "sample") + ", " + count(run.groups.size, "answer") + failed + early;
 }
 
 // Draws new results, at most once per frame. The status text changes less often.
@@ -103,10 +103,28 @@ function begin(run) {
   for (const id of ["answer", "strategy-rows"]) byId(id).replaceChildren();
   for (const id of ["strategies", "problem"]) byId(id).hidden = true;
   byId("status").textContent = "";
-  byId("asked").hidden = false;
   byId("asked").textContent = printable(run.question);
   byId("result").hidden = false;
-  soon();
+  draw();
+}
+
+// Scrolls the result to the top of the window if `part` of it is in the lower half or below.
+function reveal(part) {
+  if (part.getBoundingClientRect().top > innerHeight / 2) byId("result").scrollIntoView();
+}
+
+// Shows how the run on the page has ended.
+async function conclude(run) {
+  if (run.failure) fail(run.failure);
+  if (run.result) showAnswer(run, null);
+  draw();
+  if (run.result && byId("question").value === run.question) reveal(byId("answer")); // unless the user types another
+  if (run === latest) history.replaceState({ question: run.question }, "");
+  if (run.result?.id) {
+    history.replaceState(null, "", "#solve/" + encodeURIComponent(run.result.id));
+    if (run === latest) latest = null;
+  }
+  if (run.candidates.size) await explain(run);
 }
 
 // Adds formulas, reasons and strategies. The page works without them.
@@ -133,55 +151,43 @@ function take(run, name, data) {
   else if (name === "text") run.write(data);
   else if (name === "running") run.start(data.samples);
   else if (name === "round") run.showRound(data.round);
-  else if (name === "stage") run.startStage(data.stage);
   else if (name === "standing") run.standing = data;
   else if (name === "cancelled") run.drop(data.sample);
   else if (name === "vote") run.phase = "scoring";
   else if (name === "score") run.score(data);
   else if (name === "error") throw new Failure(data.detail || data.title);
-  else if (name === "done") {
-    run.finish(data);
-    if (!byId("ask").hidden) address(run);
-    showAnswer(run, null);
-  }
+  else if (name === "done") run.finish(data);
   soon();
-}
-
-function address(run) {
-  history.replaceState(null, "", "#solve/" + encodeURIComponent(run.result.id));
-  shown.hasAddress = true;
 }
 
 async function solve({ question, settings }) {
+  const isRepeated = working && JSON.stringify([latest.question, latest.settings]) === JSON.stringify([question, settings]);
+  if (location.hash) history.pushState(null, "", "#"); // Back leads to the previous answer
+  history.replaceState({ question, settings }, ""); // for a reload
+  if (isRepeated) return begin(latest); // as by a double click
   if (working) working.abort();
   const mine = new AbortController();
-  working = mine;
   const run = new Run(question, settings);
+  [working, latest] = [mine, run];
   busy(true);
   begin(run);
+  byId("result").scrollIntoView({ block: "nearest" });
   try {
-    for await (const [name, data] of events("/v1/solve", { ...settings, question, stream: true }, mine.signal)) {
-      if (working !== mine) return;
-      take(run, name, data);
-    }
+    for await (const [name, data] of events("/v1/solve", { ...settings, question, stream: true }, mine.signal)) take(run, name, data);
     if (run.phase !== "done") throw new Failure("Lost the connection to the server.");
   } catch (error) {
-    if (working !== mine) return;
-    run.phase = error.name === "AbortError" ? "cancelled" : "failed";
-    if (error.name !== "AbortError") fail(error);
+    if (!run.result) run.stop(error);
   }
+  if (working !== mine) return;
   working = null;
   busy(false);
-  soon();
-  if (run.candidates.size) await explain(run);
+  if (shown?.run === run) await conclude(run);
 }
 
+// Solve stays in its place, so that a double click does not hit Cancel.
 function busy(on) {
-  const focused = document.activeElement;
-  byId("solve").hidden = on;
+  if (!on && document.activeElement === byId("cancel")) byId("solve").focus({ preventScroll: true });
   byId("cancel").hidden = !on;
-  if (on && focused === byId("solve")) byId("cancel").focus();
-  if (!on && focused === byId("cancel")) byId("solve").focus();
 }
 
 // Says what the models are for, before the first question.
@@ -193,10 +199,7 @@ async function introduce() {
       setTimeout(introduce, 1000);
       return;
     }
-    const isDemonstration = quorum.notices.some((text) => text.startsWith("To use a real model"));
-    const title = isDemonstration ? [element("strong", {}, "Demonstration only")] : [];
-    byId("about").classList.toggle("banner", isDemonstration);
-    byId("about").replaceChildren(...title, ...quorum.notices.map(note));
+    byId("about").replaceChildren(...quorum.notices.map(note));
     byId("about").dataset.notices = quorum.notices.join("\n");
     const samples = byId("form").elements.n;
     if (samples.value === samples.defaultValue) samples.value = samples.defaultValue = quorum.n;
@@ -206,53 +209,48 @@ async function introduce() {
 }
 
 async function recall(id) {
+  const { hash } = location;
   try {
     const run = stored(await get("/v1/solves/" + encodeURIComponent(id)));
-    byId("question").value = run.question;
+    if (location.hash !== hash) return;
+    byId("question").value = recalled = run.question;
     begin(run);
-    shown.hasAddress = true;
-    showAnswer(run, null);
-    await explain(run);
+    byId("result-title").focus({ preventScroll: true });
+    await conclude(run);
   } catch (error) {
-    byId("result").hidden = true;
-    fail(error);
+    if (location.hash === hash) fail(error);
   }
 }
 
-function leave() {
-  if (!working) return;
-  working.abort();
-  working = null;
-  busy(false);
+// Returns to the last question, which may have ended in the meantime.
+async function resume(run) {
+  if (byId("question").value === recalled) byId("question").value = run.question;
+  begin(run);
+  if (!run.isLive) await conclude(run);
 }
 
 // Routes on the part of the URL after #: nothing, history, reports or solve/ID.
 async function route() {
   takeToken();
   const [view, id] = location.hash.slice(1).split("/");
-  const page = ["history", "reports"].includes(view) ? view : "ask";
-  if (page !== "ask") {
-    show(page, false);
-    if (view === "history") await showHistory();
-    return;
-  }
-  if (shown && id && shown.run.result && shown.run.result.id === decodeURIComponent(id)) return show(page, true);
-  if (shown && !id && !shown.hasAddress) { // back to a solve that was running when the user left
-    show(page, true);
-    if (shown.run.result) address(shown.run);
-    return;
-  }
-  leave();
   shown = null;
-  show(page, false);
-  if (!id && matchMedia("(hover: hover)").matches) byId("question").focus(); // on a phone, this opens the keyboard
-  if (view === "solve" && id) await recall(decodeURIComponent(id));
+  show(["history", "reports"].includes(view) ? view : "ask");
+  if (view === "reports") return;
+  if (view === "history") await showHistory();
+  else if (view === "solve" && id) await recall(id);
+  else if (latest) await resume(latest);
+  else if (matchMedia("(hover: hover)").matches) byId("question").focus(); // on a phone, this opens the keyboard
 }
 
-function show(page, hasResult) {
+// Leaving the page ends a solve. Its question comes back, and a reload asks it again.
+function restore({ question, settings }) {
+  fillForm(question, settings);
+  if (settings && performance.getEntriesByType("navigation")[0]?.type === "reload") solve({ question, settings });
+}
+
+function show(page) {
   for (const name of ["ask", "history", "reports"]) byId(name).hidden = name !== page;
-  byId("problem").hidden = true;
-  byId("result").hidden = !(page === "ask" && hasResult);
+  for (const id of ["problem", "result"]) byId(id).hidden = true;
   for (const link of document.querySelectorAll("[data-view]")) {
     if (link.dataset.view === page) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
@@ -285,3 +283,4 @@ addEventListener("hashchange", route);
 setInterval(() => working && soon(), 1000);
 introduce();
 route();
+if (history.state) restore(history.state);

@@ -71,9 +71,8 @@ export class Clusters {
   }
 
   update() {
-    if (this.round !== this.run.round || this.stage !== this.run.stage) this.rows.clear();
+    if (this.round !== this.run.round) this.rows.clear();
     this.round = this.run.round;
-    this.stage = this.run.stage;
     const nodes = this.run.ordered().map((group) => this.row(group.number, group).node);
     if (this.run.unanswered.length) nodes.push(this.row(null, null).node);
     for (const row of this.rows.values()) row.update();

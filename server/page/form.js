@@ -10,15 +10,20 @@ export function withLabels(message) {
   return message.replace(/`(\w+)`/g, (written, name) => form.elements.namedItem(name)?.labels?.[0].firstChild.textContent.trim() ?? written);
 }
 
-// A strategy as the menu calls it. `name` is what the API calls it.
-export function strategyInWords(name) {
-  return [...form.elements.strategy.options].find((option) => option.value === name)?.text.split(":")[0] ?? name;
+// A strategy as the menu calls it, with the numbers of `settings`. `name` is what the API calls it.
+export function strategyInWords(name, { k = "K", top_n: topN = "N" } = {}) {
+  const option = [...form.elements.strategy.options].find(({ value }) => value === name);
+  return option ? option.text.replace(" K ", " " + k + " ").replace(" N ", " " + topN + " ") : name;
 }
 
 function refuse(field, message) {
   if (field.closest("details")) field.closest("details").open = true;
   field.focus();
   throw new Failure(message);
+}
+
+export function fillForm(question, settings = {}) {
+  for (const [name, value] of Object.entries({ question, ...settings })) form.elements[name].value = value;
 }
 
 // {question, settings}. Throws a Failure for the first field that is not valid.

@@ -17,9 +17,9 @@ export class Run {
     this.hasScores = false;
     this.byReranker = false;
     this.round = 0;
-    this.stage = null; // of the cascade: programs or words
     this.arrived = []; // the samples of all rounds
     this.result = null;
+    this.failure = null; // the error that ended it
     this.phase = "sampling"; // scoring, done, cancelled, failed
   }
 
@@ -32,12 +32,6 @@ export class Run {
     const { arrived } = this;
     Object.assign(this, { round, arrived: [], candidates: new Map(), groups: new Map(), unanswered: [], numFailed: 0 });
     for (const candidate of arrived) this.add(candidate);
-  }
-
-  // The programs of a cascade leave the vote when its words begin.
-  startStage(stage) {
-    Object.assign(this, { stage, arrived: [], lanes: new Map() });
-    this.showRound(0);
   }
 
   write({ sample, text }) {
@@ -84,6 +78,11 @@ export class Run {
     this.hasScores = true;
   }
 
+  stop(error) {
+    if (error.name !== "AbortError") this.failure = error;
+    this.phase = this.failure ? "failed" : "cancelled";
+  }
+
   finish(result) {
     const voter = this.arrived.find(({ sample }) => sample === (result.sample ?? result.clusters[0]?.samples[0]));
     if (voter && (voter.round ?? 0) !== this.round) this.showRound(voter.round ?? 0);
@@ -92,7 +91,6 @@ export class Run {
       this.showRound(this.round);
     }
     this.result = result;
-    this.stage = result.stage ?? null;
     this.phase = "done";
     // A reranker estimates the probability of every answer. Those of the first version put it in place of the scores.
     // Stored solves may name a reranker's choice "rr.all". Best-of-N with a reranker's scores is never calibrated.
