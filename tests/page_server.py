@@ -67,7 +67,10 @@ class FileSampler(BaseSampler):
                 if i == num_at_once:
                     self._wait()
                 text = texts[i % len(texts)]
-                yield Completion(number, i, text, len(text.split()), 10, "stop")
+                if text is None:
+                    yield Completion(number, i, "", 0, 10, "error", "The file has no text here.")
+                else:
+                    yield Completion(number, i, text, len(text.split()), 10, "stop")
 
     def _wait(self) -> None:
         wait_until(going_on(self._path).exists)
@@ -95,14 +98,15 @@ class LoadWritten:
 
 @contextlib.contextmanager
 def serving(
-    folder: Path, *, written: Path | None = None, history: bool = True, database: str | None = None
+    folder: Path, *, written: Path | None = None, history: bool = True, database: str | None = None, **others: Any
 ) -> Iterator[str]:
     """Run a server and yield its URL.
 
     Its history is in `folder`, or in `database` if given. If `written` is given, its samples come from that file.
+    `others` are further settings.
     """
     kept = {"enabled": history, "url": database or f"sqlite:///{folder / 'solves.sqlite'}"}
-    settings = {"history": kept, "port": 0}
+    settings = {"history": kept, "port": 0, **others}
     arguments = [json.dumps(settings), *([] if written is None else [str(written)])]
     command = [sys.executable, "-m", "tests.page_server", *arguments]
     log = folder / "log"

@@ -19,7 +19,8 @@ const ANNOUNCE_MS = 1500; // between status updates, for screen readers
 
 let shown = null; // the result on the page: {run, clusters}
 let latest = null; // the run of the last question, until its result has an address. Navigating never cancels it
-let working = null; // AbortController of its solve
+let answered = null; // that run afterwards
+let working = null; // AbortController of the running solve
 let recalled = null; // the question that an entry of the history has put into the form
 let frame = 0;
 let announced = 0;
@@ -122,7 +123,7 @@ async function conclude(run) {
   if (run === latest) history.replaceState({ question: run.question }, "");
   if (run.result?.id) {
     history.replaceState(null, "", "#solve/" + encodeURIComponent(run.result.id));
-    if (run === latest) latest = null;
+    if (run === latest) [answered, latest] = [run, null];
   }
   if (run.candidates.size) await explain(run);
 }
@@ -211,7 +212,10 @@ async function introduce() {
 async function recall(id) {
   const { hash } = location;
   try {
-    const run = stored(await get("/v1/solves/" + encodeURIComponent(id)));
+    const run = await get("/v1/solves/" + encodeURIComponent(id)).then(stored, (error) => {
+      if (error.status === 403 && answered?.result.id === id) return answered; // a visitor may ask, but not read the history
+      throw error;
+    });
     if (location.hash !== hash) return;
     byId("question").value = recalled = run.question;
     begin(run);

@@ -7,7 +7,7 @@ const form = byId("form");
 
 // Names the fields in a message of the server as the form does: `n` is "Samples".
 export function withLabels(message) {
-  return message.replace(/`(\w+)`/g, (written, name) => form.elements.namedItem(name)?.labels?.[0].firstChild.textContent.trim() ?? written);
+  return message.replace(/`(\w+)`/g, (written, name) => form.elements.namedItem(name)?.labels?.[0]?.firstChild.textContent.trim() ?? written);
 }
 
 // A strategy as the menu calls it, with the numbers of `settings`. `name` is what the API calls it.

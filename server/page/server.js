@@ -34,7 +34,7 @@ async function asked(path, options) {
     localStorage.removeItem(TOKEN);
     response = await fetched(path, options);
   }
-  if (!response.ok) throw await failure(response);
+  if (!response.ok) throw Object.assign(await failure(response), { status: response.status });
   return response;
 }
 

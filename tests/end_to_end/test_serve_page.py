@@ -2,8 +2,10 @@
 
 import json
 import re
+import sqlite3
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import dataclass, field
 from html.parser import HTMLParser
 from importlib.resources import files
@@ -30,6 +32,7 @@ HALVES = [
     "I cannot say",
 ]
 
+WINDOWS = [{"width": 390, "height": 664}, {"width": 1280, "height": 800}]
 FILL_IN = """([question, settings]) => {
   const form = document.getElementById('form');
   form.elements.question.value = question;
@@ -49,10 +52,14 @@ class Visit:
     console: list[str] = field(default_factory=list)
     requests: list[str] = field(default_factory=list)
     dialogs: list[str] = field(default_factory=list)
+    agrees: bool = False
 
-    def dismiss(self, dialog: Dialog) -> None:
+    def reply(self, dialog: Dialog) -> None:
         self.dialogs.append(dialog.message)
-        dialog.dismiss()
+        if self.agrees:
+            dialog.accept()
+        else:
+            dialog.dismiss()
 
     def ask(self, question: str, **settings: Any) -> None:
         """Fill in and submit the form in one step."""
@@ -75,8 +82,8 @@ class Written:
     url: str
     path: Path
 
-    def write(self, texts: list[str], *, num_at_once: int | None = None) -> None:
-        """Set the next samples. Those after `num_at_once` wait for `go_on`."""
+    def write(self, texts: Sequence[str | None], *, num_at_once: int | None = None) -> None:
+        """Set the next samples; None fails. Those after `num_at_once` wait for `go_on`."""
         going_on(self.path).unlink(missing_ok=True)
         self.path.write_text(json.dumps([texts, num_at_once]))
 
@@ -91,8 +98,8 @@ def browser() -> Iterator[Browser]:
 
 
 @pytest.fixture(scope="module")
-def embedded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    with serving(tmp_path_factory.mktemp("embedded")) as url:
+def scripted(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    with serving(tmp_path_factory.mktemp("scripted")) as url:
         yield url
 
 
@@ -118,7 +125,7 @@ def visiting(browser: Browser) -> Iterator[Open]:
         page.on("console", lambda message: visit.console.append(message.text))
         page.on("pageerror", lambda error: visit.console.append(str(error)))
         page.on("request", lambda request: visit.requests.append(request.url))
-        page.on("dialog", visit.dismiss)
+        page.on("dialog", visit.reply)
         page.goto(url + path)
         if quiet:
             visits.append(visit)
@@ -158,15 +165,15 @@ def number(text: str) -> float:
 # solving
 
 
-def test_shows_the_same_answer_as_the_api(embedded: str, visiting: Open) -> None:
-    visit = visiting(embedded)
+def test_shows_the_same_answer_as_the_api(scripted: str, visiting: Open) -> None:
+    visit = visiting(scripted)
     visit.page.fill("#question", QUESTION)
     visit.page.get_by_text("Settings").click()
     visit.page.get_by_label("Samples").fill("8")
     visit.page.get_by_label("Seed").fill("3")
     visit.page.get_by_role("button", name="Solve").click()
     visit.done()
-    expected = solved(embedded, QUESTION, n=8, seed=3)
+    expected = solved(scripted, QUESTION, n=8, seed=3)
     assert visit.page.locator("#answer .value").inner_text() == expected["answer"]
     clusters = visit.page.locator(".cluster:not(.none) .numbers").all_inner_texts()
     assert [number(text) for text in clusters] == [cluster["count"] for cluster in expected["clusters"]]
@@ -176,7 +183,7 @@ def test_shows_the_same_answer_as_the_api(embedded: str, visiting: Open) -> None
     assert f"{expected['usage']['completion_tokens']:,}" in facts
     assert " s sampling" in facts
     assert (
-        "Strategy: w.rr.majk · Generator: embedded · Evaluator: equations"
+        "Strategy: largest summed score of the 8 largest clusters · Generator: scripted · Evaluator: equations"
         in visit.page.locator("#answer .made").inner_text()
     )
 
@@ -243,13 +250,16 @@ def test_shows_what_each_strategy_chooses(written: Written, visiting: Open) -> N
     visit = visiting(written.url)
     visit.ask("What is it?", n=4)
     visit.done()
-    table = {cells[0].split()[0]: cells for cells in (
-        row.locator("th, td").all_inner_texts() for row in visit.page.locator("#strategy-rows tr").all()
-    )}  # fmt: skip
-    assert {name: cells[2] for name, cells in table.items()} == {
-        "First": "2", "Maj1": "5", "RR.All": "2", "RR.Maj8": "2", "W.RR": "2", "W.RR.Maj8": "2", "Maj1.Top8": "5",
-    }  # fmt: skip
-    assert "used" in table["W.RR.Maj8"][0]
+    cells = [row.locator("th, td").all_inner_texts() for row in visit.page.locator("#strategy-rows tr").all()]
+    assert {name: answer for name, answer, *_ in cells} == {
+        "the first sample": "2",
+        "majority vote": "5",
+        "best-of-n: best score of all": "2",
+        "best score in the 8 largest clusters": "2",
+        "weighted: largest summed score": "2",
+        "largest summed score of the 8 largest clusters used": "2",
+        "majority vote of the 8 best scores": "5",
+    }
     assert visit.page.locator("#strategy-rows .differs").count() == 2
     assert "−2 votes" in visit.page.locator("#answer dl").inner_text()
 
@@ -324,8 +334,9 @@ def test_a_permalink_restores_the_result(written: Written, visiting: Open) -> No
         expect(again.locator(".cluster mark")).to_have_count(3)
 
 
-def test_an_unknown_permalink(written: Written, visiting: Open) -> None:
-    visit = visiting(written.url, path="/#solve/nothing", quiet=False)
+@pytest.mark.parametrize("solve_id", ["nothing", "%"])
+def test_an_unknown_permalink(written: Written, visiting: Open, solve_id: str) -> None:
+    visit = visiting(written.url, path=f"/#solve/{solve_id}", quiet=False)
     expect(visit.page.get_by_role("alert")).to_have_text("There is no solve with this ID.")
     assert visit.page.locator("#result").is_hidden()
 
@@ -342,11 +353,66 @@ def test_the_history_loads_older_questions(written: Written, visiting: Open) -> 
     visit.page.get_by_role("button", name="Load older").click()
     expect(entries.nth(22)).to_contain_text("Question 0?")
     expect(entries.nth(20).locator("a")).to_be_focused()
-    entries.nth(2).locator("a").click()
-    expect(visit.page.locator("#asked")).to_have_text("Question 20?")
+    entries.nth(21).locator("a").click()
+    expect(visit.page.locator("#asked")).to_have_text("Question 1?")
+    expect(visit.page.locator("#result-title")).to_be_focused()
     assert visit.page.locator("#answer .value").inner_text() == "4"
     visit.page.go_back()
-    expect(visit.page.get_by_role("heading", name="History")).to_be_visible()
+    expect(entries.nth(21).locator("a")).to_be_focused()
+    solved(written.url, "Question 5?", n=1)
+    visit.page.reload()
+    expect(entries.first).to_contain_text("Question 5?")
+
+
+def test_a_failed_load_of_the_history_can_be_repeated(written: Written, visiting: Open) -> None:
+    written.write(["#### 4"])
+    solved(written.url, "Once more?", n=1)
+    page = visiting(written.url, quiet=False).page
+    page.route("**/v1/solves?*", lambda route: route.abort(), times=1)
+    page.get_by_role("link", name="History").click()
+    expect(page.locator("#history-note")).to_have_text("Cannot reach the server.")
+    page.get_by_role("button", name="Try again").click()
+    expect(page.locator(".solves a").first).to_have_text("Once more?")
+
+
+def test_an_entry_is_deleted_after_a_question(written: Written, visiting: Open) -> None:
+    written.write(["#### 4"])
+    solved(written.url, "Keep?", n=1)
+    solve_id = solved(written.url, "Private?", n=1)["id"]
+    visit = visiting(written.url, path="/#history", quiet=False)
+    page, first = visit.page, visit.page.locator(".solves a").first
+    page.get_by_role("button", name="Delete: Private?").click()
+    page.reload()
+    expect(first).to_have_text("Private?")
+    assert len(visit.dialogs) == 1
+    visit.agrees = True
+    page.get_by_role("button", name="Delete: Private?").click()
+    expect(first).to_have_text("Keep?")
+    expect(first).to_be_focused()
+    page.goto(f"{written.url}/#solve/{solve_id}")
+    expect(page.get_by_role("alert")).to_have_text("There is no solve with this ID.")
+
+
+def test_the_token_of_the_printed_link_goes_to_the_history_only(written: Written, visiting: Open) -> None:
+    page = visiting(written.url, path="/#token=a-b_C").page
+    expect(page).to_have_url(f"{written.url}/#")
+    with page.expect_request("**/v1/models") as other:
+        page.reload()
+    with page.expect_request("**/v1/solves?*") as listing:
+        page.get_by_role("link", name="History").click()
+    assert listing.value.headers["authorization"] == "Bearer a-b_C"
+    assert "authorization" not in other.value.headers
+
+
+def test_works_with_an_api_key_and_forgets_an_old_token(tmp_path: Path, visiting: Open) -> None:
+    key = "k" * 32
+    with serving(tmp_path, api_keys={"team": key}) as url:
+        credentials = {"username": "any", "password": key}
+        visit = visiting(url, path="/#token=old", quiet=False, http_credentials=credentials)
+        visit.ask(QUESTION, n=4)
+        visit.done()
+        visit.page.get_by_role("link", name="History").click()
+        expect(visit.page.locator(".solves a")).to_have_text([QUESTION])
 
 
 def test_a_solve_goes_on_while_the_user_looks_at_the_history(written: Written, visiting: Open) -> None:
@@ -373,8 +439,11 @@ def test_works_without_a_history(tmp_path: Path, visiting: Open) -> None:
         visit.ask("Which?", n=10)
         visit.done()
         assert visit.console == []
+        expect(visit.page.get_by_role("link", name="Permalink")).to_have_count(0)
         visit.page.get_by_role("link", name="History").click()
         expect(visit.page.locator("#history-note")).to_have_text("The history is turned off.")
+        visit.page.go_back()
+        expect(visit.page.locator(".card .value")).to_be_visible()
     assert not (tmp_path / "solves.sqlite").exists()
 
 
@@ -463,6 +532,9 @@ def test_opens_two_reports_side_by_side(written: Written, visiting: Open, tmp_pa
         frame = visit.page.frame_locator("iframe").nth(place)
         expect(frame.locator(".problem .snippet")).to_have_text(f"Problem {name}?")
         expect(frame.locator("h1")).to_be_visible()
+        frame.locator(".problem > summary").click()
+        expect(frame.locator(".inside")).to_be_visible()
+        expect(frame.get_by_text("Copy link")).to_have_count(0)  # the frame has no address
     assert {request.removeprefix(visit.url) for request in visit.requests} <= {"/", "/v1/models", *ASSETS}
 
 
@@ -583,7 +655,8 @@ def test_text_has_enough_contrast(written: Written, visiting: Open, scheme: Any)
     visit = visiting(written.url, color_scheme=scheme)
     colours = visit.page.evaluate(
         "[['ink','paper'],['soft','paper'],['soft','tint'],['accent','paper'],['accent','tint'],['on-accent','accent'],"
-        "['good','good-tint'],['good','tint'],['bad','tint'],['bad','paper'],['ink','bad-tint'],['ink','mark']].map("
+        "['good','good-tint'],['good','tint'],['bad','tint'],['bad','paper'],['ink','bad-tint'],['ink','mark'],"
+        "['doubt','doubt-tint'],['doubt','paper']].map("
         "pair => pair.map(name => getComputedStyle(document.documentElement).getPropertyValue('--' + name).trim()))"
     )
     assert all(contrast(*pair) >= 4.5 for pair in colours), colours
@@ -616,23 +689,112 @@ def test_256_candidates(written: Written, visiting: Open) -> None:
     print(f"256 candidates: all drawn {drawn:.0f} ms after the navigation began")
 
 
-def test_on_a_phone_the_answer_and_the_banner_are_on_the_first_screen(visiting: Open) -> None:
-    with chat_server.serving() as url:  # `quorum serve` with its defaults
-        visit = visiting(url.removesuffix("/v1"), viewport={"width": 390, "height": 664})
-        visit.ask(QUESTION)
-        visit.done()
-        expect(visit.page.locator(".banner strong")).to_be_in_viewport()
-        expect(visit.page.locator(".card .value")).to_be_in_viewport(ratio=1)
-        expect(visit.page.locator(".card .worked")).to_contain_text("#### 13")
-        visit.page.close()
+@pytest.mark.parametrize("window", WINDOWS, ids=str)
+def test_the_answer_comes_into_view_and_keeps_its_question(
+    written: Written, visiting: Open, window: dict[str, int]
+) -> None:
+    written.write(["25 - 12 = 13\n#### 13"])
+    visit = visiting(written.url, viewport=window)
+    visit.page.click(".settings summary")
+    visit.ask(QUESTION, n=4)
+    visit.done()
+    expect(visit.page.locator(".card .kicker")).to_have_text("Answer")
+    expect(visit.page.locator(".card .worked")).to_be_in_viewport(ratio=1)
+    visit.page.fill("#question", "And then?")
+    expect(visit.page.locator("#asked")).to_have_text(QUESTION)
+    assert visit.page.locator("#asked").evaluate("node => node.clientWidth") > 300
 
 
-def test_an_answer_with_little_support_looks_doubtful(visiting: Open, written: Written) -> None:
-    written.write(["#### 1", "#### 2", "#### 3", "#### 3", "#### 4"])
+@pytest.mark.parametrize(
+    ("texts", "n", "reason"),
+    [
+        (["#### 1", "#### 2", "#### 3", "#### 3", "#### 4"], 5, "support is only"),
+        (["1 + 1 = 2\n25 * 12 = 350\n#### 350"], 8, "false calculation"),
+        (["25 - 12 = 13\n#### 13"], 1, "only one sample"),
+        (["25 - 12 = 13\n#### 13", *[None] * 7], 8, "7 of 8 samples failed"),
+    ],
+)
+def test_a_doubtful_answer_is_marked_also_in_the_history(
+    visiting: Open, written: Written, texts: list[str | None], n: int, reason: str
+) -> None:
+    written.write(texts)
     visit = visiting(written.url)
-    visit.ask(QUESTION, n=5)
+    visit.ask(f"Is there a doubt about {reason}?", n=n, strategy="maj1")
     visit.done()
     expect(visit.page.locator(".card.doubtful .kicker")).to_have_text("Uncertain answer")
+    expect(visit.page.locator(".card .reason")).to_contain_text(reason)
+    visit.page.get_by_role("link", name="History").click()
+    expect(visit.page.locator(".solves li").first.locator(".chip")).to_have_attribute("title", re.compile(reason))
+
+
+def test_a_long_question_is_refused_whole(written: Written, visiting: Open) -> None:
+    written.write(["#### 13"])
+    visit = visiting(written.url)
+    question = "word " * 1760 + QUESTION
+    visit.page.focus("#question")
+    visit.page.keyboard.insert_text(question)
+    visit.page.click("#solve")
+    expect(visit.page.get_by_role("alert")).to_contain_text(f"{len(question):,} characters, and the limit is 8,000")
+    assert visit.page.input_value("#question") == question
+    assert f"{written.url}/v1/solve" not in visit.requests
+    visit.ask("\N{ABACUS}" * 8000, n=2)  # 16,000 units of UTF-16
+    visit.done()
+
+
+@pytest.mark.parametrize(
+    ("question", "settings", "message"),
+    [
+        ("   ", {}, "^Type a question first"),
+        ("Why?", {"n": 0}, "^Samples: "),
+        ("Why?", {"seed": ""}, "^Seed: "),
+        ("Why?", {"temperature": 0}, "^At temperature 0 .* Set Samples to 1"),
+        ("Why?", {"max_tokens": 10**9}, "^Max tokens per solution: "),
+    ],
+)
+def test_says_which_field_is_wrong(
+    written: Written, visiting: Open, question: str, settings: dict[str, Any], message: str
+) -> None:
+    visit = visiting(written.url, quiet=False, viewport=WINDOWS[0])
+    visit.ask(question, **settings)
+    expect(visit.page.get_by_role("alert")).to_have_text(re.compile(message))
+    expect(visit.page.get_by_role("alert")).to_be_in_viewport()
+
+
+@pytest.mark.parametrize("window", WINDOWS, ids=str)
+def test_a_running_question_survives_a_double_click_and_back(
+    written: Written, visiting: Open, window: dict[str, int]
+) -> None:
+    written.write(["#### 1"])
+    visit = visiting(written.url, viewport=window)
+    page, second = visit.page, f"Second at {window['width']}?"
+    visit.ask("First?", n=4)
+    visit.done()
+    written.write(["#### 2"], num_at_once=2)
+    page.fill("#question", second)
+    page.locator("#solve").dblclick(delay=90)
+    expect(page.locator("#status")).to_contain_text("2 of 4 samples")
+    page.get_by_role("link", name="History").click()
+    page.go_back()
+    expect(page.locator("#asked")).to_have_text(second)
+    page.go_back()
+    expect(page.locator(".card .value")).to_have_text("1")
+    page.go_forward()
+    expect(page.locator("#question")).to_have_value(second)
+    written.go_on()
+    expect(page.locator(".card .value")).to_have_text("2")
+    assert visit.requests.count(f"{written.url}/v1/solve") == 2
+
+
+def test_a_reload_asks_the_running_question_again(written: Written, visiting: Open) -> None:
+    written.write(["#### 3"], num_at_once=1)
+    visit = visiting(written.url)
+    visit.ask("Still there?", n=3)
+    expect(visit.page.locator("#status")).to_contain_text("1 of 3 samples")
+    visit.page.reload()
+    written.go_on()
+    visit.done()
+    expect(visit.page.locator("#asked")).to_have_text("Still there?")
+    expect(visit.page.locator("#status")).to_contain_text("Done: 3 samples")
 
 
 @needs_bubblewrap
@@ -661,23 +823,15 @@ def test_the_page_shows_the_last_round_and_calls_as_text(visiting: Open) -> None
         visit.page.close()
 
 
-def test_the_page_says_which_stage_of_the_cascade_answered(visiting: Open) -> None:
-    def reply(body: dict[str, Any]) -> dict[str, Any]:
-        *examples, question = body["messages"]
-        number = 12 if question["content"] == QUESTION else body["seed"]
-        return {"content": f"answer = 25 - {number}" if examples else "\\boxed{7}"}
-
-    with (
-        chat_server.ChatServer(reply).running() as model,
-        chat_server.serving("--generator", model.url, "--method", "cascade", "--n", "3") as url,
-    ):
-        visit = visiting(url.removesuffix("/v1"))
-        visit.ask(QUESTION)
-        visit.done()
-        expect(visit.page.locator(".card .worked")).to_contain_text("25 - 12 = 13")
-        expect(visit.page.locator("#status")).to_have_text("Done: 2 short programs, 1 answer")
-        visit.ask("How many days has a week?")
-        expect(visit.page.locator(".card .value")).to_have_text("7")
-        expect(visit.page.locator(".card")).to_contain_text("solutions in words followed")
-        expect(visit.page.locator("#clusters > *")).to_have_count(1)
-        visit.page.close()
+def test_a_stored_result_of_the_cascade_opens(written: Written, visiting: Open) -> None:
+    """Earlier releases had this method, and stored no doubts."""
+    written.write(["answer = 25 - 12\n#### 13"])
+    solve_id = solved(written.url, "From a cascade?", n=2)["id"]
+    visit = visiting(written.url, path="/#history")
+    expect(visit.page.locator(".solves a").first).to_have_text("From a cascade?")
+    with closing(sqlite3.connect(written.path.with_name("solves.sqlite"))) as database, database:
+        changed = "json_remove(json_set(record, '$.result.stage', 'programs'), '$.result.doubts')"
+        database.execute(f"UPDATE solves SET doubts = NULL, record = {changed} WHERE id = ?", [solve_id])
+    visit.page.locator(".solves a").first.click()
+    visit.done()
+    expect(visit.page.locator(".card .value")).to_have_text("13")

@@ -197,6 +197,7 @@
         return column;
       })));
     }
+    if (window.parent !== window) return box; // a frame has no address to link to
     box.append(element("p", { class: "copies" }, element("a", { class: "link", href: link(p) }, "Link to this problem"),
       copyButton("Copy link", location.href.split("#")[0] + link(p))));
     return box;
