@@ -5,6 +5,7 @@ Colors are "#rrggbb", or "currentColor" for the text color of the page.
 """
 
 import math
+import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from html import escape
@@ -18,6 +19,20 @@ WIDTH, HEIGHT = 440, 290
 LEFT, TOP, BOTTOM = 44, 32, 242  # edges of the plot area; the right edge leaves room for the labels of the lines
 FONT_SIZE, CHARACTER_WIDTH, LINE_HEIGHT = 12, 7.1, 14
 NUM_TICKS = 6
+
+PRINT_WIDTH, PRINT_INCHES = 360, 3.3  # one column of a paper, where the text has 8 points
+KEY_WIDTH = 38  # of the sample of a line in a legend
+# What tells lines apart in grey. With five patterns and six shapes, the first 30 lines all differ.
+DASHES = ("none", "6 3", "1.5 2.5", "7 2.5 1.5 2.5", "11 3")
+MARKERS = (
+    "m-3.2 0a3.2 3.2 0 1 0 6.4 0a3.2 3.2 0 1 0-6.4 0z",  # circle
+    "m-3-3h6v6h-6z",  # square
+    "m0-4l4 7h-8z",  # triangle
+    "m0-4.2l4.2 4.2l-4.2 4.2l-4.2-4.2z",  # diamond
+    "m0 4l4-7h-8z",  # triangle, pointing down
+    "m-3-3l6 6m0-6l-6 6",  # cross
+)
+MAX_MARKERS = 16  # on a line
 
 Points = Sequence[tuple[float, float]]
 
@@ -119,18 +134,31 @@ def line_chart(
     parts = [*_axes(plot)]
     for line in lines:
         places = [plot.place(point) for point in line.points]
-        if line.band:
-            highs = [plot.place((px, high)) for (px, _), (_, high) in zip(line.points, line.band, strict=True)]
-            lows = [plot.place((px, low)) for (px, _), (low, _) in zip(line.points, line.band, strict=True)]
-            parts.append(f'<path d="{_path([*highs, *reversed(lows)])}Z" fill="{line.colour}" fill-opacity="0.12"/>')
+        parts.append(_band(line, plot))
         dashes = ' stroke-dasharray="5 4"' if line.is_dashed else ""
         parts.append(f'<path d="{_path(places)}" fill="none" stroke="{line.colour}" stroke-width="2"{dashes}/>')
-        radii = line.radii or ([2.5] * len(places) if len(places) <= 16 and not line.is_dashed else [])
+        radii = line.radii or ([2.5] * len(places) if len(places) <= MAX_MARKERS and not line.is_dashed else [])
         parts += [
             f'<circle cx="{px:.1f}" cy="{py:.1f}" r="{radius:.1f}" fill="{line.colour}"/>'
             for (px, py), radius in zip(places, radii, strict=bool(radii))
         ]
     return _svg([*parts, *_end_labels(lines, plot), *(_values(lines, plot) if shows_values else ())], alt, width)
+
+
+def print_chart(lines: Sequence[Line], x: Axis, y: Axis, *, alt: str) -> str:
+    """Draw lines for a paper, as the content of an .svg file. Each has its own dashes and marker, and a legend."""
+    plot = _Plot(x, y, PRINT_WIDTH - 12.0)
+    parts = [*_axes(plot), *(_band(line, plot) for line in lines)]
+    for number, line in enumerate(lines):
+        places = [plot.place(point) for point in line.points]
+        parts.append(_marked_line(line, number, places, marked=places[:: math.ceil(len(places) / MAX_MARKERS)]))
+    legend, height = _legend(lines)
+    size = f'width="{PRINT_INCHES}in" height="{PRINT_INCHES * height / PRINT_WIDTH:.3f}in"'
+    return (
+        f'<svg xmlns="http://www.w3.org/2000/svg" {size} viewBox="0 0 {PRINT_WIDTH} {height}" role="img" '
+        f'aria-label="{escape(_printable(alt))}" font-family="Helvetica, Arial, sans-serif" font-size="{FONT_SIZE}" '
+        f'color="#000000"><rect width="100%" height="100%" fill="#ffffff"/>{"".join([*parts, *legend])}</svg>\n'
+    )
 
 
 def histogram(
@@ -221,6 +249,50 @@ class _Plot:
 
 def _path(places: Points) -> str:
     return "M" + "L".join(f"{px:.1f} {py:.1f}" for px, py in places)
+
+
+def _band(line: Line, plot: _Plot) -> str:
+    if not line.band:
+        return ""
+    highs = [plot.place((px, high)) for (px, _), (_, high) in zip(line.points, line.band, strict=True)]
+    lows = [plot.place((px, low)) for (px, _), (low, _) in zip(line.points, line.band, strict=True)]
+    return f'<path d="{_path([*highs, *reversed(lows)])}Z" fill="{line.colour}" fill-opacity="0.12"/>'
+
+
+def _marked_line(line: Line, number: int, places: Points, *, marked: Points) -> str:
+    """A line in the style of its number. Every other marker is hollow."""
+    dashes, marker = DASHES[number % len(DASHES)], MARKERS[number % len(MARKERS)]
+    markers = "".join(f"M{px:.1f} {py:.1f}{marker}" for px, py in marked)
+    fill = "#ffffff" if number % 2 else line.colour
+    return (
+        f'<g stroke="{line.colour}" stroke-width="1.5">'
+        f'<path d="{_path(places)}" fill="none" stroke-dasharray="{dashes}"/><path d="{markers}" fill="{fill}"/></g>'
+    )
+
+
+def _legend(lines: Sequence[Line]) -> tuple[list[str], int]:
+    """The legend below a chart for print, in two columns if the labels fit, and the height of both together."""
+    labels = [_printable(line.label) for line in lines]
+    num_columns = 2 if KEY_WIDTH + CHARACTER_WIDTH * max(map(len, labels)) <= PRINT_WIDTH / 2 else 1
+    max_chars = int((PRINT_WIDTH - KEY_WIDTH) / CHARACTER_WIDTH)
+    parts, baseline = [], HEIGHT
+    for number, (line, label) in enumerate(zip(lines, labels, strict=True)):
+        column = number % num_columns
+        if column == 0:
+            baseline += LINE_HEIGHT + 2
+        left, middle = column * PRINT_WIDTH / 2, baseline - 4
+        key = [(left + 2, middle), (left + KEY_WIDTH - 6, middle)]
+        marked = [(left + KEY_WIDTH / 2 - 2, middle)]
+        parts.append(_marked_line(line, number, key if len(line.points) > 1 else marked, marked=marked))
+        for row, text in enumerate(textwrap.wrap(label, max_chars)):
+            baseline += LINE_HEIGHT if row else 0
+            parts.append(_text(left + KEY_WIDTH, baseline, text))
+    return parts, baseline + 8
+
+
+def _printable(text: str) -> str:
+    """XML has no way to write control characters."""
+    return "".join(character if character.isprintable() else " " for character in text)
 
 
 def _axes(plot: _Plot) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""Reports on samples, and comparisons of two sets of samples."""
+"""Reports on samples, and comparisons of several sets of samples."""
 
 import re
 import shlex
@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass, fields, replace
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Unpack
+from typing import TYPE_CHECKING, Any, Unpack, overload
 
 from quorum.answers.policy import Policy
 from quorum.api.reading_flags import reading_flags
@@ -22,26 +22,30 @@ from quorum.api.sample_data import (
     with_options,
 )
 from quorum.api.training_runs import follow_run
-from quorum.errors import explained_imports, unknown
+from quorum.errors import InputError, explained_imports, unknown
 from quorum.reranking.display import markup
-from quorum.reranking.display.names import metric_names, title
+from quorum.reranking.display.names import CROSS_VALIDATED, RECALCULATED, RERANKER, metric_names, title
 from quorum.reranking.display.numbers import counted
 from quorum.reranking.estimators.estimates import Estimate, Metric
 from quorum.reranking.grading.grade import Graded, with_enough_samples
 from quorum.reranking.grading.run_rows import RunRows
 from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.measuring import selectors_need_texts
-from quorum.reranking.report.comparison import (
-    VERDICTS,
-    MetricDifference,
-    RunComparison,
-    compare_runs,
-    comparison_blocks,
-)
+from quorum.reranking.report.comparison import RunComparison, compare_runs, comparison_blocks
+from quorum.reranking.report.differences import NO_RERANKER, VERDICTS, Measured, MetricDifference, measure
 from quorum.reranking.report.figures import accuracy_by_samples, accuracy_by_step
-from quorum.reranking.report.folder import write_folder
+from quorum.reranking.report.file_names import PAGE_OF_TWO, is_page
+from quorum.reranking.report.folder import write_comparison, write_folder
 from quorum.reranking.report.markdown import report_blocks, to_markdown
-from quorum.reranking.report.report import DEFAULT_EXTRACTION, Report, build_report, estimate_all
+from quorum.reranking.report.model_table import (
+    ModelComparison,
+    ModelRow,
+    compare_models,
+    label_of,
+    model_blocks,
+    model_curves,
+)
+from quorum.reranking.report.report import DEFAULT_EXTRACTION, Report, build_report, estimate_all, is_chosen
 from quorum.reranking.report.reranker import MeasuredReranker, measure_reranker, scoring_reranker
 from quorum.reranking.report.rounds import FIRST_ROUND_ONLY, first_round, round_gains
 from quorum.reranking.report.runs import Run, graded_run, report_file, reported_run
@@ -81,10 +85,10 @@ class SampleReport(Report):
 
     def to_pandas(self) -> "DataFrame":
         """One row per metric, such as `Maj1@13`, with its value and 95% interval as fractions."""
-        return _frame(self.metrics, "value low high n k name estimator")
+        return _frame(self.rows if self.strategies else self.metrics, "value low high n k name estimator")
 
     def save(self, folder: str | Path) -> None:
-        """Write report.html, report.md, report.json and per_problem.jsonl.
+        """Write report.html, report.md, report.json, per_problem.jsonl, accuracy.svg, curves.csv and table.tex.
 
         Raises:
             InputError: the folder cannot be written to.
@@ -112,6 +116,51 @@ class SampleReport(Report):
 
 
 @dataclass(frozen=True, kw_only=True, repr=False)
+class ModelTable(ModelComparison):
+    """Three or more sets of samples of the same problems.
+
+    `models` has a row for each, and `pairs` the differences of each pair, adjusted for the number of all tests.
+    """
+
+    _measured: Measured
+
+    @property
+    def runs(self) -> Sequence[Run]:
+        return self._measured.runs
+
+    def save(self, folder: str | Path) -> None:
+        """Write comparison.json, comparison.md, accuracy.svg, curves.csv and table.tex.
+
+        Raises:
+            InputError: the folder cannot be written to.
+        """
+        if is_page(Path(folder)):
+            raise InputError(PAGE_OF_TWO)
+        self._write(Path(folder), self.as_dict(), str(self))
+
+    def _write(self, folder: Path, numbers: dict[str, Any], text: str) -> None:
+        write_comparison(folder, self, model_curves(self, self._measured), numbers=numbers, text=text)
+
+    def as_dict(self) -> dict[str, Any]:
+        """The content of comparison.json."""
+        return asdict(ModelComparison(**_field_values(self, ModelComparison)))
+
+    @explained_imports()
+    def to_pandas(self) -> "DataFrame":
+        """One row per model and one column per metric, such as `Maj1@13`, as fractions."""
+        from pandas import DataFrame, Index
+
+        rows = [{title(m.name, m.n, m.k): m.value for m in model.metrics} for model in self.models]
+        return DataFrame(rows, index=Index([model.name for model in self.models], name="model"))
+
+    def __repr__(self) -> str:
+        return markup.to_markdown(model_blocks(self)).rstrip()
+
+    def _repr_html_(self) -> str:
+        return markup.to_html(model_blocks(self))
+
+
+@dataclass(frozen=True, kw_only=True, repr=False)
 class SampleComparison(RunComparison):
     """How two sets of samples of the same problems differ, metric by metric and problem by problem.
 
@@ -120,16 +169,28 @@ class SampleComparison(RunComparison):
 
     Attributes:
         runs: the two sides.
+        models: a row for each side, with its accuracies and their intervals.
     """
 
-    runs: tuple[Run, Run]
+    _table: ModelTable
+
+    @property
+    def runs(self) -> Sequence[Run]:
+        return self._table.runs
+
+    @property
+    def models(self) -> tuple[ModelRow, ...]:
+        return self._table.models
 
     def save(self, path: str | Path) -> None:
-        """Write an HTML page with both sides of every problem.
+        """Write a page with both sides of every problem if `path` ends in .html, or else a folder as `ModelTable.save`.
 
         Raises:
-            InputError: a side is a saved report, which has no solutions, or the file cannot be written.
+            InputError: a side of the page is a saved report, which has no solutions, or a file cannot be written.
         """
+        if not is_page(Path(path)):
+            self._table._write(Path(path), self.as_dict(), str(self))
+            return
         from quorum.reranking.report.page.comparison import render_comparison
 
         parts = render_comparison(self, *self.runs)
@@ -138,7 +199,8 @@ class SampleComparison(RunComparison):
 
     def as_dict(self) -> dict[str, Any]:
         """The comparison as plain JSON values."""
-        return {"a_reading": None, "b_reading": None} | asdict(RunComparison(**_field_values(self, RunComparison)))
+        found = asdict(RunComparison(**_field_values(self, RunComparison)))
+        return {"a_reading": None, "b_reading": None} | found | {"models": list(map(asdict, self.models))}
 
     def to_pandas(self) -> "DataFrame":
         """One row per metric, such as `Maj1@13`, with both values, their difference and its 95% interval."""
@@ -146,10 +208,10 @@ class SampleComparison(RunComparison):
         return frame.assign(verdict=frame["verdict"].map(VERDICTS))
 
     def __repr__(self) -> str:
-        return markup.to_markdown(comparison_blocks(self)).rstrip()
+        return markup.to_markdown(comparison_blocks(self, self._table)).rstrip()
 
     def _repr_html_(self) -> str:
-        return markup.to_html(comparison_blocks(self))
+        return markup.to_html(comparison_blocks(self, self._table))
 
 
 @explained_imports()
@@ -158,6 +220,7 @@ def report(
     *,
     k: int | Sequence[int] = DEFAULT_KS,
     top_n: int | Sequence[int] = DEFAULT_TOP_NS,
+    strategy: str | Sequence[str] | None = None,
     min_samples: int = 1,
     stopping: bool = False,
     seed: int = 0,
@@ -176,6 +239,7 @@ def report(
             `datasets.Dataset`.
         k: numbers of largest clusters to try in the strategies that choose from these.
         top_n: numbers of best-scored samples to try in `maj1.topn`.
+        strategy: names of the metrics that tables and figures show, in this order. The default is all.
         min_samples: leave out problems with fewer samples.
         stopping: also measure how much stopping rules and partial scoring would save.
         seed: for random subsets and resamples.
@@ -188,6 +252,7 @@ def report(
         InputError: the data cannot be read, or a problem has no expected answer.
     """
     check_options(report, options)
+    strategies = _metric_names(strategy)
     ks, top_ns = sorted(set(listed(k))), sorted(set(listed(top_n)))
     page_bytes = round(page_mb * MIB)
 
@@ -224,14 +289,16 @@ def report(
     # 3. Estimate for each problem how often one sample, the vote, each strategy and a learned reranker are right.
     if progress:
         print(f"estimating on {counted(len(graded.problems), 'problem')}", file=sys.stderr, flush=True)
-    estimates = estimate_all(graded, ks=ks, top_ns=top_ns, seed=seed)
-    reranker = _scoring_reranker(samples, seed=seed)
-    if reranker.note:
-        warnings.append(reranker.note)
-    if not reranker.estimates and len(run_rows.described_steps) > 1:
+    estimates = estimate_all(graded, ks=ks, top_ns=top_ns, seed=seed, strategies=strategies)
+    scoring = _scoring_reranker(samples, seed=seed) if is_chosen(RERANKER, strategies) else MeasuredReranker()
+    warnings += filter(None, [scoring.note])
+    if not is_chosen(CROSS_VALIDATED, strategies) or (scoring.estimates and strategies is None):
+        reranker = MeasuredReranker()
+    elif len(run_rows.described_steps) > 1:
         reranker = MeasuredReranker(note=NO_RERANKER_FOR_STEPS)
-    elif not reranker.estimates:
+    else:
         reranker = measure_reranker(graded.problems, estimates, seed=seed)
+    estimates += scoring.estimates
     stopping_rules = stopping_report(graded.problems, ks=ks, top_ns=top_ns, seed=seed) if stopping else None
 
     # 4. Average over the problems, and test the differences.
@@ -254,7 +321,9 @@ def report(
         reranker=reranker,
         stopping=stopping_rules,
         scores_only_rank=options.get("score") is not None,
+        strategies=strategies,
     )
+    _check_rows(result, scoring_note=scoring.note)
     return SampleReport(
         **_field_values(result, Report),
         samples=samples,
@@ -262,6 +331,33 @@ def report(
         trained=reranker.validation,
         _mismatches=run.mismatches,
     )
+
+
+def _metric_names(strategy: str | Sequence[str] | None) -> list[str] | None:
+    if strategy is None:
+        return None
+    names = list(dict.fromkeys(ALIASES.get(name, name) for name in listed(strategy)))
+    for name in names:
+        if name not in metric_names():
+            raise unknown("metric", name, metric_names())
+    return names or None
+
+
+def _check_rows(result: Report, *, scoring_note: str | None) -> None:
+    """Raise an InputError if a chosen metric could not be measured."""
+    reasons = {
+        RERANKER: scoring_note or NO_RERANKER,
+        CROSS_VALIDATED: result.reranker_note,
+        RECALCULATED: "recalculation changes no answer, or too few solutions can be read. Leave it out of --strategy.",
+        "mean": "without greedy samples, the mean is Pass@1. Use --strategy pass.",
+    }
+    measured = {metric.name for metric in result.rows}
+    for name in result.strategies or ():
+        if name not in measured:
+            unscored = (
+                f"strategy {name} needs scores, but the samples have none. Run `quorum score` first, or use maj1."
+            )
+            raise InputError(reasons.get(name) or unscored)
 
 
 def _scoring_reranker(samples: GradedSamples, *, seed: int) -> MeasuredReranker:
@@ -314,11 +410,21 @@ def _source(
     return source | samples.extraction | {"versions": {name: _version(name) for name in VERSIONED}}
 
 
+@overload
+def compare(a: "SampleData | SampleReport", b: "SampleData | SampleReport", **options: Any) -> SampleComparison: ...
+
+
+@overload
+def compare(
+    a: "SampleData | SampleReport", b: "SampleData | SampleReport", *more: "SampleData | SampleReport", **options: Any
+) -> SampleComparison | ModelTable: ...
+
+
 @explained_imports()
 def compare(
     a: "SampleData | SampleReport",
     b: "SampleData | SampleReport",
-    *,
+    *more: "SampleData | SampleReport",
     n: int | None = None,
     k: int | Sequence[int] = (DEFAULT_K,),
     top_n: int | Sequence[int] = (DEFAULT_TOP_N,),
@@ -328,36 +434,37 @@ def compare(
     page_mb: float = 32.0,
     progress: bool = False,
     **options: Unpack[SampleOptions],
-) -> SampleComparison:
-    """Compare two sets of samples of the same problems, such as two models or two prompts.
+) -> SampleComparison | ModelTable:
+    """Compare sets of samples of the same problems, such as those of several models or prompts.
+
+    Problems are joined by id, or by the question where ids differ. Two sets give a `SampleComparison`, more a
+    `ModelTable`.
 
     Args:
         a: samples, as for `report`; a report; or the folder of a saved report.
         b: the same. Differences are A minus B.
-        n: number of samples per problem to compare at. The default is the largest that both have.
+        more: further sets. Every pair is tested.
+        n: number of samples per problem to compare at. The default is the largest that all have.
         k, top_n: parameters of the strategies, as for `report`.
-        strategy: names of the metrics to compare. The default is all that both have.
-        intersection: compare on the problems that both have, if the two sets of problems differ.
+        strategy: names of the metrics to compare. The default is all for two sets, and the main ones for more.
+        intersection: compare on the problems that all have, if the sets of problems differ.
         seed: for random subsets and resamples.
         page_mb: MiB of solution text per side to keep for `save`.
         progress: show progress on standard error.
         options: how to read and grade the samples; see `quorum.api.sample_data.SampleOptions`.
 
     Raises:
-        InputError: the data cannot be read, or the two do not have the same problems.
+        InputError: the data cannot be read, or the sets do not have the same problems.
     """
     check_options(compare, options)
-    strategies = None if strategy is None else [ALIASES.get(name, name) for name in listed(strategy)]
-    for name in strategies or ():
-        if name not in metric_names():
-            raise unknown("metric", name, metric_names())
-    page_bytes = round(page_mb * MIB)
-    first = _run("A", a, page_bytes=page_bytes, seed=seed, progress=progress, **options)
-    second = _run("B", b, page_bytes=page_bytes, seed=seed, progress=progress, **options)
-    first, second = _with_own_hints(first, second, options), _with_own_hints(second, first, options)
-    result = compare_runs(
-        first,
-        second,
+    strategies = _metric_names(strategy)
+    page_bytes = 0 if more else round(page_mb * MIB)
+    runs = [
+        _run(label_of(place), data, page_bytes=page_bytes, seed=seed, progress=progress, **options)
+        for place, data in enumerate((a, b, *more))
+    ]
+    measured = measure(
+        [_with_own_hints(run, runs, options) for run in runs],
         n=n,
         ks=listed(k),
         top_ns=listed(top_n),
@@ -366,14 +473,18 @@ def compare(
         policy=with_options(Policy, options),
         seed=seed,
     )
-    return SampleComparison(**_field_values(result, RunComparison), runs=(first, second))
+    table = ModelTable(**_field_values(compare_models(measured), ModelComparison), _measured=measured)
+    if more:
+        return table
+    return SampleComparison(**_field_values(compare_runs(measured, table), RunComparison), _table=table)
 
 
-def _with_own_hints(run: Run, other: Run, options: SampleOptions) -> Run:
-    """The run with a report's command for each `--field` that only its notes advise. The other may lack the column."""
+def _with_own_hints(run: Run, runs: Sequence[Run], options: SampleOptions) -> Run:
+    """The run with a report's command for each `--field` that not all runs' notes advise. They may lack the column."""
 
     def as_command(hint: re.Match[str]) -> str:
-        if any(hint[0] in warning for warning in other.warnings) or not Path(run.name).exists():
+        is_shared = all(any(hint[0] in warning for warning in each.warnings) for each in runs)
+        if is_shared or not Path(run.name).exists():
             return hint[0]
         return f", run `{shlex.join(['quorum', 'report', run.name, *reading_flags(options)])} {hint[1]}`."
 

@@ -1,12 +1,12 @@
-"""`quorum compare`: compare two runs on the same problems."""
+"""`quorum compare`: compare two or more runs on the same problems."""
 
 import argparse
-import json
 import shlex
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 
-from quorum.commands.files import check_file, check_not_read
+from quorum.commands.files import check_file, check_folder, check_not_read
 from quorum.commands.options import (
     add_estimate_arguments,
     add_grade_arguments,
@@ -15,7 +15,8 @@ from quorum.commands.options import (
     sample_options,
 )
 from quorum.errors import InputError, NeedsOption, RowError
-from quorum.reranking.display.names import metric_names
+from quorum.reranking.display.names import RECALCULATED, metric_names
+from quorum.reranking.report.file_names import COMPARISON_NAMES, PAGE_OF_TWO, is_page
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 
 _FOR_ONE_LAYOUT = frozenset(("--field", "--records", "--score-transform"))
@@ -25,16 +26,26 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     kinds = "a sample file, a folder of them, or the folder of a report"
     parser.add_argument("a", type=Path, metavar="A", help=f"the run of interest: {kinds}")
     parser.add_argument("b", type=Path, metavar="B", help="the run to compare it with. Differences are A minus B")
-    parser.add_argument("-o", "--output", type=Path, metavar="FILE", help="HTML page that shows both runs side by side")
+    parser.add_argument(
+        "more", nargs="*", type=Path, default=[], metavar="MORE", help="further runs; every pair is tested"
+    )
+    parser.add_argument(
+        "-o",
+        "--output",
+        type=Path,
+        metavar="PATH",
+        help="folder for a paper's figure and table, or an .html page that shows two runs side by side",
+    )
+    names = ", ".join(name for name in metric_names() if name != RECALCULATED)
     parser.add_argument(
         "--strategy",
         nargs="+",
         metavar="NAME",
-        help=f"metrics to compare: {', '.join(metric_names())} (default: all that both runs have)",
+        help=f"metrics to compare: {names} (default: all for two runs, the main ones for more)",
     )
-    parser.add_argument("--n", type=positive, help="samples per problem (default: the most that both runs have)")
+    parser.add_argument("--n", type=positive, help="samples per problem (default: the most that all runs have)")
     add_estimate_arguments(parser, ks=[DEFAULT_K], top_ns=[DEFAULT_TOP_N])
-    parser.add_argument("--intersection", action="store_true", help="use only the problems that both runs have")
+    parser.add_argument("--intersection", action="store_true", help="use only the problems that all runs have")
     add_unlabelled_argument(parser)
     parser.add_argument("--json", action="store_true", help="print JSON instead of the table")
     add_grade_arguments(parser)
@@ -42,32 +53,39 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> int:
     from quorum.api.reports import compare
+    from quorum.reranking.report.folder import to_json
 
+    paths = [args.a, args.b, *args.more]
+    has_page = args.output is not None and is_page(args.output)
+    if has_page and args.more:
+        raise InputError(PAGE_OF_TWO)
     if args.output is not None:
-        check_file(args.output)
-        check_not_read([path for path in (args.a, args.b, args.references) if path and path.is_file()], args.output)
+        (check_file if has_page else check_folder)(args.output)
+        outputs = [args.output] if has_page else [args.output / name for name in COMPARISON_NAMES]
+        check_not_read([path for path in (*paths, args.references) if path and path.is_file()], *outputs)
     try:
         comparison = compare(
             args.a,
             args.b,
+            *args.more,
             n=args.n,
             k=args.k,
             top_n=args.top_n,
             strategy=args.strategy,
             intersection=args.intersection,
             seed=args.seed,
-            page_mb=32.0 if args.output is not None else 0,
+            page_mb=32.0 if has_page else 0,
             progress=not args.quiet,
             **sample_options(args),
         )
     except InputError as error:
         if _advised(error):
-            _check_that_advice_fits_both(args)
+            _check_that_advice_fits_all(paths, args)
         raise
     if args.output is not None:
         comparison.save(args.output)
     if args.json:
-        print(json.dumps(comparison.as_dict(), ensure_ascii=False, indent=1, allow_nan=False))
+        print(to_json(comparison.as_dict()), end="")
     else:
         print(comparison)
     if args.output is not None and not args.quiet:
@@ -86,25 +104,25 @@ def _advised(error: InputError | None) -> list[tuple[str, ...]]:
     return [options for options in advised if not _FOR_ONE_LAYOUT.isdisjoint(options)]
 
 
-def _check_that_advice_fits_both(args: argparse.Namespace) -> None:
-    """Options apply to both runs. If only one needs them, raise InputError with commands that read it alone."""
+def _check_that_advice_fits_all(paths: Sequence[Path], args: argparse.Namespace) -> None:
+    """Options apply to all runs. If only some need them, raise InputError with commands that read one alone."""
     from quorum.api.reading_flags import reading_flags
     from quorum.api.sample_data import grade_samples
     from quorum.reranking.report.runs import report_file
     from quorum.samples.detection.trial import UnclearFile
 
-    if any(not (path.is_file() or path.is_dir()) or report_file(path) for path in (args.a, args.b)):
+    if any(not (path.is_file() or path.is_dir()) or report_file(path) for path in paths):
         return  # a pipe cannot be read again, and a report takes no options
     options = sample_options(args)
     options.pop("judge", None)
     errors: dict[Path, InputError] = {}
-    for path in (args.a, args.b):
+    for path in paths:
         try:
             grade_samples(path, checksums=False, **options)
         except InputError as error:
             errors[path] = error
-    if _advised(errors.get(args.a)) == _advised(errors.get(args.b)):
-        return  # a pipe cannot be read again, and a report takes no options
+    if all(_advised(errors.get(path)) == _advised(errors.get(paths[0])) for path in paths):
+        return
     path, stop = next((path, error) for path, error in errors.items() if _advised(error))
     folder = f"{path.stem}-report"
     command = shlex.join(["quorum", "report", str(path), "-o", folder, *reading_flags(options)])

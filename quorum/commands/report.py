@@ -15,13 +15,23 @@ from quorum.commands.options import (
     positive,
     sample_options,
 )
+from quorum.reranking.display.names import metric_names
 from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS
 from quorum.samples.formats.sources import chosen_files
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("files", nargs="+", type=Path, metavar="FILE", help="sample files, folders, or - for stdin")
-    parser.add_argument("-o", "--output", type=Path, metavar="DIR", help="folder for report.html and three other files")
+    parser.add_argument(
+        "-o",
+        "--output",
+        type=Path,
+        metavar="DIR",
+        help="folder for report.html, report.json, and a paper's figure and table",
+    )
+    parser.add_argument(
+        "--strategy", nargs="+", metavar="NAME", help=f"rows to show, of: {', '.join(metric_names())} (default: all)"
+    )
     add_estimate_arguments(parser, ks=DEFAULT_KS, top_ns=DEFAULT_TOP_NS)
     parser.add_argument(
         "--min-samples", type=positive, default=1, metavar="M", help="leave out problems with fewer samples"
@@ -45,7 +55,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> int:
     from quorum.api.reports import report
-    from quorum.reranking.report.file_names import NAMES
+    from quorum.reranking.report.file_names import FIGURE, NAMES, PAGE, TABLE
     from quorum.reranking.report.folder import to_json
 
     if args.output is not None:
@@ -56,6 +66,7 @@ def run(args: argparse.Namespace) -> int:
         args.files,
         k=args.k,
         top_n=args.top_n,
+        strategy=args.strategy,
         min_samples=args.min_samples,
         stopping=args.stopping,
         seed=args.seed,
@@ -66,7 +77,10 @@ def run(args: argparse.Namespace) -> int:
     )
     if args.output is not None:
         found.save(args.output)
-    print(to_json(found) if args.json else f"{found}\n", end="", flush=True)
+    print(to_json(found.as_dict()) if args.json else f"{found}\n", end="", flush=True)
     if args.output is not None and not args.quiet:
-        print(f"wrote {args.output / 'report.html'} and three more files", file=sys.stderr)
+        print(
+            f"wrote {args.output / PAGE} and {len(NAMES) - 1} more files, among them {FIGURE} and {TABLE}",
+            file=sys.stderr,
+        )
     return 0

@@ -9,6 +9,8 @@ from quorum.reranking.strategies import STRATEGIES
 
 MOST_PROBABLE = "the reranker's most probable answer"
 CROSS_VALIDATED = "reranker.cv"  # new rerankers that a report trains on its own samples
+RERANKERS = (RERANKER, CROSS_VALIDATED)
+RECALCULATED = "recalculated"
 # Metrics that are not strategies: title, description, colour.
 BASELINES = {
     "mean": ("Mean", "one sample, on average", "#7f7f7f"),
@@ -16,6 +18,7 @@ BASELINES = {
     "majk": ("Maj{k}", "one of the {k} largest clusters is correct", "#cc79a7"),
     RERANKER: ("Reranker", "the reranker that scored these samples", "#882255"),
     CROSS_VALIDATED: ("Reranker.CV", "a new reranker, cross-validated on these samples", "#882255"),
+    RECALCULATED: ("Recalculated", "majority vote after correcting slips", "#117733"),
 }
 
 
@@ -70,12 +73,14 @@ class MetricName(NamedTuple):
 NamedT = TypeVar("NamedT", bound=Named)
 
 
-def listed(metrics: Sequence[NamedT]) -> list[NamedT]:
-    """The metrics for a table, without those that repeat others.
+def listed(metrics: Sequence[NamedT], chosen: Sequence[str] | None = None) -> list[NamedT]:
+    """The metrics for a table, without those that repeat others; or those with the chosen names, in that order.
 
     With K at least n, every cluster or sample takes part, as without K. First@1 measures the same as Pass@1, with one
     sample per problem instead of all.
     """
+    if chosen is not None:
+        return [each for name in chosen for each in listed([metric for metric in metrics if metric.name == name])]
     names = {(metric.name, metric.n) for metric in metrics}
     found = [
         metric

@@ -13,6 +13,7 @@ from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.planning.savings import savings
 from quorum.reranking.report.report import Report
+from quorum.reranking.report.training.progress import TrainingProgress
 from quorum.reranking.report.training.text import samples_label, shown_steps
 from quorum.reranking.strategies import STRATEGIES
 
@@ -34,15 +35,23 @@ class Figure:
     wide: str = ""
 
 
+def drawn_curves(report: Report) -> list[Curve]:
+    """The curves of the chosen rows; by default, those without a parameter."""
+    if report.strategies is None:
+        return [curve for curve in report.curves if curve.k is None and curve.name != "first"]
+    rows = dict.fromkeys(("pass" if m.name == "mean" else m.name, m.k) for m in report.rows)
+    return [curve for row in rows for curve in report.curves if (curve.name, curve.k) == row]
+
+
 def accuracy_by_samples(report: Report) -> list[Figure]:
-    """Accuracy against the number of samples, for the strategies without a parameter."""
-    curves = [curve for curve in report.curves if curve.k is None and len(curve.points) > 1]
+    """Accuracy against the number of samples."""
+    curves = [curve for curve in drawn_curves(report) if len(curve.points) > 1]
     if not curves:
         return []
     labels = PLAIN_LABELS | ({"pass": "Any sample"} if report.num_choices else {})
     lines = [
         Line(
-            label=labels.get(curve.name) or stem(curve.name),
+            label=labels.get(curve.name) or stem(curve.name, curve.k),
             points=[(m.n, m.value) for m in curve.points],
             colour=colour(curve.name),
             is_dashed=curve.name in UPPER_BOUNDS,
@@ -50,10 +59,11 @@ def accuracy_by_samples(report: Report) -> list[Figure]:
         )
         for curve in curves
     ]
-    caption = (
-        "Each point is the average over subsets of that many samples. The shaded area is the 95% confidence interval "
-        "of majority vote. The dashed line is the share of problems with a correct sample, the upper bound."
-    )
+    caption = "Each point is the average over subsets of that many samples."
+    if any(line.band for line in lines):
+        caption += " The shaded area is the 95% confidence interval of majority vote."
+    if any(curve.name == "pass" for curve in curves):
+        caption += " The dashed line is the share of problems with a correct sample, the upper bound."
     if report.reranker is not None:
         caption += " The reranker is cross-validated, and sees only the samples of each subset."
     x = log_axis("samples per problem", [m.n for m in curves[0].points], template="{:g} samples")
@@ -65,6 +75,19 @@ def accuracy_by_step(report: Report) -> list[Figure]:
     run = report.training
     if run is None or run.change is None:
         return []
+    lines, x = step_lines(run)
+    caption = "Shaded areas are 95% confidence intervals."
+    if run.windows:
+        caption += " Each point averages neighbouring steps."
+    if run.reward_range != (0, 1):
+        caption += f" The reward is drawn from {run.reward_range[0]:g} (0%) to {run.reward_range[1]:g} (100%)."
+    if run.marking is not None:
+        caption += ' "Marked" is the share of replies with a marked answer.'
+    return [_line_figure("steps", lines, x, "accuracy", caption, what="Accuracy by training step", is_wide=True)]
+
+
+def step_lines(run: TrainingProgress) -> tuple[list[Line], Axis]:
+    """The lines of a training run, with the reward scaled to [0, 1], and their axis of steps."""
     rows, n, (low, high) = shown_steps(run, MAX_STEPS), samples_label(run), run.reward_range
     steps = [(row.first_step + row.last_step) / 2 for row in rows]
     curves = [("Pass@1", BLUE, [row.pass_at_1 for row in rows])]
@@ -77,17 +100,10 @@ def accuracy_by_step(report: Report) -> list[Figure]:
     rewards = [(x, (r.reward - low) / (high - low)) for x, r in zip(steps, rows, strict=True) if r.reward is not None]
     if rewards:
         lines.append(Line("Reward", rewards, COLOURS[1], is_dashed=True))
-    caption = "Shaded areas are 95% confidence intervals."
-    if run.windows:
-        caption += " Each point averages neighbouring steps."
-    if (low, high) != (0, 1):
-        caption += f" The reward is drawn from {low:g} (0%) to {high:g} (100%)."
     if run.marking is not None:
         marked = [(x, 1 - row.unmarked) for x, row in zip(steps, rows, strict=True)]
         lines.append(Line("Marked", marked, COLOURS[3], is_dashed=True))
-        caption += ' "Marked" is the share of replies with a marked answer.'
-    x = linear_axis("training step", steps, is_whole=True, template="step {:g}")
-    return [_line_figure("steps", lines, x, "accuracy", caption, what="Accuracy by training step", is_wide=True)]
+    return lines, linear_axis("training step", steps, is_whole=True, template="step {:g}")
 
 
 def accuracy_by_tokens(

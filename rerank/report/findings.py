@@ -2,7 +2,7 @@
 
 import shlex
 
-from quorum.reranking.display.names import CROSS_VALIDATED, RERANKER, stem
+from quorum.reranking.display.names import CROSS_VALIDATED, RERANKER, RERANKERS, stem
 from quorum.reranking.display.numbers import counted, interval, p_value, percent, points
 from quorum.reranking.estimators.estimates import Metric, PairedComparison
 from quorum.reranking.grading.summary import score_advice
@@ -14,7 +14,6 @@ from quorum.samples.fields.parse import shown
 
 _MAX_FILES = 3  # in a command
 RERANKING = WEIGHTED_VOTE  # gets its own sentence
-RERANKERS = (RERANKER, CROSS_VALIDATED)  # and so do these
 CHANCE = 0.5  # the AUROC of scores that know nothing
 SHARED_DIFFICULTY = 0.1  # lead of the overall AUROC over the one within problems that deserves a warning
 

@@ -1,19 +1,22 @@
-"""The folder of a report: report.json, per_problem.jsonl, report.md and report.html."""
+"""The folder of a report or a comparison: its numbers, its text, and the files for a paper."""
 
 import contextlib
 import json
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
 from quorum.errors import InputError
 from quorum.reranking.display.markup import inert
-from quorum.reranking.estimators.estimates import Estimate
+from quorum.reranking.estimators.estimates import Curve, Estimate
 from quorum.reranking.graded import cluster_fields, strategy_names, winner_fields, winners
 from quorum.reranking.grading.grade import Graded, GradedProblem
 from quorum.reranking.learned.cross_validation import CrossValidation
-from quorum.reranking.report.file_names import MARKDOWN, PAGE, PER_PROBLEM, REPORT
+from quorum.reranking.report.file_names import COMPARISON, COMPARISON_MARKDOWN, MARKDOWN, PAGE, PER_PROBLEM, REPORT
 from quorum.reranking.report.markdown import to_markdown
+from quorum.reranking.report.model_table import ModelComparison
+from quorum.reranking.report.paper import comparison_files, report_files
 from quorum.reranking.report.report import Report
 from quorum.reranking.report.training.mismatches import ListedMismatch
 from quorum.samples.write import atomic_file, write_parts
@@ -28,10 +31,7 @@ def write_folder(
     reranker: CrossValidation | None = None,
     mismatches: Sequence[ListedMismatch] = (),
 ) -> None:
-    """Write the four files.
-
-    An existing report stays untouched until all new files are complete. report.json is deleted first and appears last,
-    so if it exists, all files belong to the same report.
+    """Write all files of `file_names.NAMES`.
 
     Args:
         reranker: of the report; the page shows what it chooses.
@@ -44,21 +44,36 @@ def write_folder(
 
     settings = report.settings
     k, top_n = max(settings["ks"], default=1), max(settings["top_ns"], default=1)
-    with contextlib.ExitStack() as files:
-        # The stack closes in reverse order, so report.json is renamed last
-        for name, parts in (
-            (REPORT, (to_json(report),)),
-            (PAGE, render_page(report, graded, reranker=reranker, mismatches=mismatches)),
-            (MARKDOWN, (inert(to_markdown(report)),)),
-            (PER_PROBLEM, per_problem_lines(graded.problems, estimates, k=k, top_n=top_n, seed=settings["seed"])),
-        ):
-            _write(folder / name, parts, files=files)
-        _remove(folder / REPORT)
+    files: dict[str, Iterable[str]] = {
+        REPORT: [to_json(report.as_dict())],
+        PAGE: render_page(report, graded, reranker=reranker, mismatches=mismatches),
+        MARKDOWN: [inert(to_markdown(report))],
+        PER_PROBLEM: per_problem_lines(graded.problems, estimates, k=k, top_n=top_n, seed=settings["seed"]),
+    }
+    _write_together(folder, files | {name: [text] for name, text in report_files(report).items()})
 
 
-def to_json(report: Report) -> str:
-    """The content of report.json."""
-    return json.dumps(report.as_dict(), ensure_ascii=False, indent=1, allow_nan=False) + "\n"
+def write_comparison(
+    folder: Path, models: ModelComparison, curves: Sequence[Sequence[Curve]], *, numbers: Mapping[str, Any], text: str
+) -> None:
+    """Write all files of `file_names.COMPARISON_NAMES`, with these numbers as JSON and this text as Markdown."""
+    files = {COMPARISON: to_json(numbers), COMPARISON_MARKDOWN: inert(text) + "\n", **comparison_files(models, curves)}
+    _write_together(folder, {name: [text] for name, text in files.items()})
+
+
+def _write_together(folder: Path, files: Mapping[str, Iterable[str]]) -> None:
+    """Write files from the parts of their texts. Existing ones stay untouched until all new files are complete.
+
+    The first file is deleted first and appears last, so if it exists, all files belong together.
+    """
+    with contextlib.ExitStack() as unfinished:  # it renames them in reverse order
+        for name, parts in files.items():
+            write_parts(parts, unfinished.enter_context(atomic_file(folder / name)))
+        _remove(folder / next(iter(files)))
+
+
+def to_json(fields: Mapping[str, Any]) -> str:
+    return json.dumps(fields, ensure_ascii=False, indent=1, allow_nan=False) + "\n"
 
 
 def per_problem_lines(
@@ -92,11 +107,6 @@ def per_problem_lines(
             ],
         }
         yield json.dumps(line, ensure_ascii=False) + "\n"
-
-
-def _write(path: Path, parts: Iterable[str], *, files: contextlib.ExitStack) -> None:
-    """Write a temporary file, which is renamed to `path` when `files` closes."""
-    write_parts(parts, files.enter_context(atomic_file(path)))
 
 
 def _remove(path: Path) -> None:

@@ -1,7 +1,7 @@
 """A report as text: what `quorum report` prints."""
 
 from quorum.reranking.display import markup
-from quorum.reranking.display.names import is_oracle, listed, meaning, title
+from quorum.reranking.display.names import RECALCULATED, is_oracle, meaning, title
 from quorum.reranking.display.numbers import counted, interval, p_value, percent, points
 from quorum.reranking.display.tables import Table
 from quorum.reranking.estimators.estimates import Metric
@@ -64,11 +64,12 @@ def table(report: Report) -> Table:
 
 
 def metric_rows(report: Report) -> list[tuple[Metric, dict[str, str]]]:
-    rows = [(metric, metric_cells(report, metric)) for metric in listed(report.metrics)]
-    return [*rows, (report.recalculated.accuracy, report.recalculated.cells())] if report.recalculated else rows
+    return [(metric, metric_cells(report, metric)) for metric in report.rows]
 
 
 def metric_cells(report: Report, metric: Metric) -> dict[str, str]:
+    if metric.name == RECALCULATED and report.recalculated:
+        return report.recalculated.cells()
     return {
         "metric": title(metric.name, metric.n, metric.k),
         "accuracy": f"{percent(metric.value)}%",

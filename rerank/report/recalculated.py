@@ -6,6 +6,7 @@ from random import Random
 
 from quorum.answers.extract import without_thinking
 from quorum.answers.policy import Policy
+from quorum.reranking.display.names import RECALCULATED, title
 from quorum.reranking.display.numbers import counted, interval, p_value, percent, points
 from quorum.reranking.estimators.estimates import Metric, estimate_votes, summarise
 from quorum.reranking.estimators.intervals import compare
@@ -47,7 +48,7 @@ class RecalculatedVote:
     def cells(self) -> dict[str, str]:
         p = p_value(self.p_value) if self.p_value < SIGNIFICANCE else "not significant"
         return {
-            "metric": f"Recalculated@{self.accuracy.n}",
+            "metric": title(RECALCULATED, self.accuracy.n),
             "accuracy": f"{percent(self.accuracy.value)}%",
             "95% CI": interval(self.accuracy.low, self.accuracy.high),
             "vs. majority vote": f"{points(self.difference)} ({p})",
@@ -94,7 +95,7 @@ def recalculated_vote(
         return None
     before, after = (estimate_votes(side, [n], seed=seed)[0] for side in (written, corrected))
     (plain,) = estimate_votes(problems, [n], seed=seed)  # the problems that were read may be easier than the others
-    (accuracy,) = summarise([replace(after, name="recalculated", offset=plain.mean - before.mean)], seed=seed)
+    (accuracy,) = summarise([replace(after, name=RECALCULATED, offset=plain.mean - before.mean)], seed=seed)
     gain = compare(after.values, before.values, seed=seed)
     return RecalculatedVote(
         accuracy=accuracy,

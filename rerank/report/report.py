@@ -7,7 +7,7 @@ from typing import Any
 
 from quorum.answers.policy import Policy
 from quorum.metrics import ScoreQuality
-from quorum.reranking.display.names import title
+from quorum.reranking.display.names import RECALCULATED, listed, title
 from quorum.reranking.estimators.estimates import (
     Curve,
     Estimate,
@@ -44,6 +44,7 @@ from quorum.reranking.report.training.progress import TrainingProgress
 from quorum.reranking.stopping.replay import StoppingReport
 from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS, VOTE
 
+ALWAYS_MEASURED = ("first", "mean", "pass", VOTE)
 NO_RERANKER = MeasuredReranker()
 _CHOICE = re.compile(r"\(?([A-J]|yes|no|true|false)\)?", re.IGNORECASE)
 DEFAULT_EXTRACTION = {"last_number": True, "re_extract": False}  # the defaults of `grade_rows`
@@ -78,7 +79,7 @@ class Report:
         risk_coverage: [coverage, error rate] per strategy, by decreasing confidence.
         score_quality: ranking and calibration of the scores; None without scores.
         stopping: stopping rules replayed on the samples; None unless requested.
-        settings: ks, top_ns, seed, policy and extraction.
+        settings: ks, top_ns, seed, policy and extraction; and strategies, if some were chosen.
         warnings: what to know before trusting a number.
         source: the files with their SHA-256, those of a run that were skipped, numbers of rows, and package versions.
         reading: which columns were read, and how many records were used.
@@ -132,6 +133,17 @@ class Report:
         """The largest number of samples that every problem has."""
         return max(m.n for m in self.metrics if m.name == VOTE)
 
+    @property
+    def strategies(self) -> list[str] | None:
+        """The names that were chosen for tables and figures; None for all."""
+        return self.settings.get("strategies")
+
+    @property
+    def rows(self) -> list[Metric]:
+        """The metrics that tables show: those of the chosen strategies in their order, or all that differ."""
+        metrics = [*self.metrics, self.recalculated.accuracy] if self.recalculated else list(self.metrics)
+        return listed(metrics, self.strategies)
+
 
 def build_report(
     graded: Graded,
@@ -150,6 +162,7 @@ def build_report(
     reranker: MeasuredReranker = NO_RERANKER,
     stopping: StoppingReport | None = None,
     scores_only_rank: bool = False,
+    strategies: Sequence[str] | None = None,
 ) -> Report:
     """Compute every number of the report.
 
@@ -161,6 +174,7 @@ def build_report(
         reading, training, rounds, stopping: sections that the caller has computed; see `Report`.
         reranker: the result of `scoring_reranker` or `measure_reranker`.
         scores_only_rank: whether the scores are no P(correct), so that their quality is left out.
+        strategies: the rows of tables; None for all.
     """
     problems, estimates = graded.problems, [*estimates, *reranker.estimates]
     n = max(e.n for e in estimates if e.name == VOTE)
@@ -198,6 +212,7 @@ def build_report(
             "seed": seed,
             "policy": policy.as_dict(),
             "extraction": dict(DEFAULT_EXTRACTION if extraction is None else extraction),
+            **({} if strategies is None else {"strategies": list(strategies)}),
         },
         warnings=(*warnings, *caveats(graded, n)),
         source=dict(source or {}),
@@ -212,8 +227,12 @@ def build_report(
         savings_note=_no_savings(n) if saved is None else saved.sentence,
         num_choices=_num_choices(problems),
         scoring=scoring_costs(problems, n, seed=seed) if graded.has_scores and n > 1 else (),
-        recalculated=recalculated_vote(problems, n, policy, seed=seed),
+        recalculated=recalculated_vote(problems, n, policy, seed=seed) if is_chosen(RECALCULATED, strategies) else None,
     )
+
+
+def is_chosen(name: str, strategies: Sequence[str] | None) -> bool:
+    return strategies is None or name in strategies
 
 
 def _num_choices(problems: Sequence[GradedProblem]) -> int | None:
@@ -235,14 +254,16 @@ def estimate_all(
     ks: Sequence[int] = DEFAULT_KS,
     top_ns: Sequence[int] = DEFAULT_TOP_NS,
     seed: int = 0,
+    strategies: Sequence[str] | None = None,
 ) -> list[Estimate]:
-    """Every metric at several numbers of samples.
+    """Every metric at several numbers of samples; or the chosen ones, and the baselines that they are compared with.
 
     If every problem has a greedy sample, Pass@1 is the accuracy of these, and "mean" the average over the others.
     """
     sizes = sample_size_grid(graded.problems)
     found = estimate(graded.problems, sample_sizes=sizes, ks=ks, top_ns=top_ns, seed=seed)
-    return [*with_greedy(found, graded.greedy), *selector_estimates(graded.problems, seed=seed)]
+    found = [*with_greedy(found, graded.greedy), *selector_estimates(graded.problems, seed=seed)]
+    return [e for e in found if e.name in ALWAYS_MEASURED or is_chosen(e.name, strategies)]
 
 
 def _num_samples(problems: Sequence[GradedProblem]) -> dict[str, float]:

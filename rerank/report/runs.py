@@ -1,10 +1,10 @@
-"""The two sides of a comparison: graded samples, or a report that was written earlier."""
+"""The sides of a comparison: graded samples, or a report that was written earlier."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Self
 
 import numpy as np
 import numpy.typing as npt
@@ -13,7 +13,8 @@ from pydantic_core import from_json
 
 from quorum.errors import InputError, RowError
 from quorum.reranking.display.names import CROSS_VALIDATED, RERANKER, metric_names, title
-from quorum.reranking.estimators.estimates import estimate, with_greedy
+from quorum.reranking.estimators.estimates import Metric, estimate, with_greedy
+from quorum.reranking.estimators.intervals import interval
 from quorum.reranking.graded import winners
 from quorum.reranking.grading.grade import Graded, GradedProblem
 from quorum.reranking.grading.summary import InputSummary
@@ -38,11 +39,20 @@ class MetricValues:
         values: one per problem.
         estimator: as in `Estimate`; None if unknown.
         standard_error: of their mean, from drawing subsets; None if unknown, as for some of the problems of a report.
+        offset: what was added to every value, if only some problems were measured; see `Estimate`.
     """
 
     values: npt.NDArray[np.float64]
     estimator: str | None = None
     standard_error: float | None = None
+    offset: float = 0.0
+
+    def metric(self, key: MetricKey, *, seed: int) -> Metric:
+        """The mean with its interval."""
+        ends = interval(self.values - self.offset, seed=seed)
+        low, high = max(ends.low + self.offset, 0.0), min(ends.high + self.offset, 1.0)
+        mean = float(self.values.mean())
+        return Metric(*key, mean, low, high, self.estimator or "unknown", self.standard_error or 0.0, ends.method)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -54,6 +64,7 @@ class Run(ABC):
         settings: "policy" and "extraction", how the samples were graded; empty if unknown.
         files: as in the source of a report; empty if unknown.
         reading: how they were read; None if unknown.
+        model: that wrote the samples; None unless they name exactly one.
     """
 
     name: str
@@ -62,6 +73,11 @@ class Run(ABC):
     warnings: tuple[str, ...] = ()
     files: tuple[dict[str, Any], ...] = ()
     reading: InputSummary | None = None
+    model: str | None = None
+
+    @abstractmethod
+    def with_ids(self, ids: Mapping[str, str], *, note: str) -> Self:
+        """The run with a new id for each problem, and a warning that says so."""
 
     @abstractmethod
     def sample_sizes(self, ids: Sequence[str]) -> set[int]:
@@ -94,6 +110,17 @@ class GradedRun(Run):
     graded: dict[str, GradedProblem]
     greedy: dict[str, bool | None]
     reranked: dict[str, float]
+
+    def with_ids(self, ids: Mapping[str, str], *, note: str) -> Self:
+        graded = {ids[i]: replace(p, problem=replace(p.problem, id=ids[i])) for i, p in self.graded.items()}
+        return replace(
+            self,
+            problems={i: p.problem for i, p in graded.items()},
+            warnings=(*self.warnings, note),
+            graded=graded,
+            greedy={ids[i]: value for i, value in self.greedy.items()},
+            reranked={ids[i]: value for i, value in self.reranked.items()},
+        )
 
     def sample_sizes(self, ids: Sequence[str]) -> set[int]:
         return set(range(1, min(len(self.graded[i].candidates) for i in ids) + 1))
@@ -136,6 +163,15 @@ class ReportedRun(Run):
     reported: dict[str, dict[MetricKey, float]]
     selected: dict[str, dict[str, str | None]]
     estimators: dict[MetricKey, tuple[str, float]]
+
+    def with_ids(self, ids: Mapping[str, str], *, note: str) -> Self:
+        return replace(
+            self,
+            problems={ids[i]: replace(problem, id=ids[i]) for i, problem in self.problems.items()},
+            warnings=(*self.warnings, note),
+            reported={ids[i]: values for i, values in self.reported.items()},
+            selected={ids[i]: answers for i, answers in self.selected.items()},
+        )
 
     def sample_sizes(self, ids: Sequence[str]) -> set[int]:
         return set.intersection(*({n for name, n, _ in self.reported[i] if name != RERANKER} for i in ids))
@@ -190,6 +226,7 @@ def graded_run(
         warnings=(*warnings, *caveats(graded, smallest), *filter(None, [reranker.note])),
         files=tuple(files),
         reading=reading,
+        model=_only({candidate.model for p in graded.problems for candidate in p.candidates}),
         graded=by_id,
         greedy=dict(zip(by_id, graded.greedy, strict=True)),
         reranked={i: value for e in reranker.estimates for i, value in zip(by_id, e.values.tolist(), strict=True)},
@@ -255,6 +292,10 @@ def _migrated(run: ReportedRun) -> ReportedRun:
     )
 
 
+def _only(models: Collection[str | None]) -> str | None:
+    return next(iter(models)) if len(models) == 1 else None
+
+
 def _is_wanted(key: MetricKey, n: int, ks: Sequence[int], top_ns: Sequence[int]) -> bool:
     """At n samples, the requested parameters; at one sample, only the metrics that need a single sample."""
     name, size, k = key
@@ -312,6 +353,7 @@ class _Curve(_Record):
 
 class _Source(_Record):
     files: list[dict[str, str | int | None]] = []
+    models: list[str] = []
 
 
 class _Settings(_Record):
@@ -349,6 +391,7 @@ def _with_summary(run: ReportedRun, path: Path) -> ReportedRun:
         warnings=tuple(summary.warnings),
         files=tuple(summary.source.files),
         reading=summary.reading,
+        model=_only(summary.source.models),
         # Reversed, so that the metrics win over the curves: their Pass@1 may be that of the greedy samples.
         estimators={m.key: (m.estimator, m.standard_error) for m in reversed(metrics)},
     )

@@ -40,7 +40,7 @@ def test_writes_four_files_and_prints_the_table(tmp_path: Path, capsys: pytest.C
     assert main(["report", str(rows), "-o", str(output), "--k", "2", "3"]) == 0
     captured = capsys.readouterr()
     assert sorted(path.name for path in output.iterdir()) == [
-        "per_problem.jsonl", "report.html", "report.json", "report.md",
+        "accuracy.svg", "curves.csv", "per_problem.jsonl", "report.html", "report.json", "report.md", "table.tex",
     ]  # fmt: skip
     assert captured.out == (output / "report.md").read_text()
     assert "| W.RR@4 " in captured.out

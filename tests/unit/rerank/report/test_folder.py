@@ -11,12 +11,10 @@ import pytest
 from quorum.answers.policy import Policy
 from quorum.errors import InputError
 from quorum.reranking.grading.grade import grade_rows
-from quorum.reranking.report.file_names import MARKDOWN, PAGE, PER_PROBLEM, REPORT
+from quorum.reranking.report.file_names import NAMES, PAGE, PER_PROBLEM, REPORT
 from quorum.reranking.report.folder import write_folder
 from quorum.reranking.report.report import build_report, estimate_all
 from quorum.samples.rows import Row
-
-NAMES = (PER_PROBLEM, MARKDOWN, PAGE, REPORT)
 
 
 def write(folder: Path, answer: str, **source: Any) -> None:
@@ -31,7 +29,7 @@ def contents(folder: Path) -> dict[str, bytes]:
     return {path.name: path.read_bytes() for path in folder.iterdir() if path.is_file()}
 
 
-def test_the_four_files_and_no_other(tmp_path: Path) -> None:
+def test_its_files_and_no_other(tmp_path: Path) -> None:
     for answer in ("1", "2"):
         write(tmp_path / "out", answer)
         assert sorted(contents(tmp_path / "out")) == sorted(NAMES)

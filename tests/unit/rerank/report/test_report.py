@@ -83,7 +83,7 @@ def test_values_by_hand() -> None:
 
 
 def test_json_has_the_shape_that_other_programs_rely_on() -> None:
-    content = json.loads(to_json(report_on(grade(BY_HAND))))
+    content = json.loads(to_json(report_on(grade(BY_HAND)).as_dict()))
     assert content.keys() >= {
         "num_problems", "num_samples", "num_unextracted", "num_unknown", "metrics", "curves", "comparisons",
         "settings", "warnings", "source",
@@ -266,7 +266,7 @@ def test_json_markdown_and_page_agree() -> None:
         [[0.9, 0.2, 0.8, 0.1], [0.4, 0.6, 0.7, 0.1], [0.5, 0.6, 0.7, 0.8]] * 8,
     )
     report = report_on(graded, ks=(2,), top_ns=(2,))
-    content, markdown = json.loads(to_json(report)), to_markdown(report)
+    content, markdown = json.loads(to_json(report.as_dict())), to_markdown(report)
     page = html.unescape(re.sub(r"<[^>]+>", "|", "".join(render_page(report, graded))))
     rows = {
         cells[1].strip(): [c.strip() for c in cells]
@@ -292,7 +292,7 @@ def test_json_markdown_and_page_agree() -> None:
 @pytest.mark.slow
 def test_the_same_rows_give_the_same_bytes() -> None:
     first, second = misled(), misled()
-    assert to_json(report_on(first)) == to_json(report_on(second))
+    assert to_json(report_on(first).as_dict()) == to_json(report_on(second).as_dict())
     assert list(render_page(report_on(first), first)) == list(render_page(report_on(second), second))
 
 
