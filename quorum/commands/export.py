@@ -1,6 +1,8 @@
 """`quorum export`: convert samples to another tool's format, or choose training data from them."""
 
 import argparse
+import math
+import re
 import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -20,8 +22,10 @@ from quorum.errors import InputError
 from quorum.reranking.display.numbers import counted
 from quorum.samples import ReadCounts, Row, read_rows
 from quorum.samples.exports import (
+    ANY,
     EXPORTERS,
     TRAINING_FORMATS,
+    Bounds,
     TrainingOptions,
     prompt_of,
     reasoning_of,
@@ -37,6 +41,7 @@ REASONING = (
 )
 EXAMPLES = (
     "quorum export samples.jsonl --to preferences -o pairs.jsonl",
+    "quorum export samples.jsonl --to sft --prefer shortest --pass-rate :0.9 -o sft.jsonl",
     "quorum export samples.jsonl --to nemo-skills -o exported",
 )
 
@@ -73,6 +78,28 @@ def _add_training_arguments(parser: argparse.ArgumentParser) -> None:
         help="incorrect samples to take first: those with the best score or the most frequent answer, or any "
         "(default: hardest)",
     )
+    group.add_argument(
+        "--prefer",
+        choices=("random", "shortest", "best"),
+        default="random",
+        help="correct samples to take first: any, the shortest that show their work, or those with the best score "
+        "(default: random)",
+    )
+    group.add_argument(
+        "--length",
+        type=_bounds,
+        default=ANY,
+        metavar="MIN:MAX",
+        help="use only samples of so many characters, with their reasoning, such as 100:4000 or :4000",
+    )
+    group.add_argument(
+        "--pass-rate",
+        type=_shares,
+        default=ANY,
+        metavar="MIN:MAX",
+        help="use only problems with this share of correct samples, such as 0.1:0.9 or :0.5",
+    )
+    group.add_argument("--metadata", action="store_true", help="add id, expected_answer and scores to each record")
     group.add_argument("--seed", type=seed, default=0, help="seed of random choices (default: 0)")
     group.add_argument(
         "--prompt",
@@ -90,6 +117,25 @@ def _add_training_arguments(parser: argparse.ArgumentParser) -> None:
     add_judge_argument(parser)
 
 
+def _bounds(text: str) -> Bounds:
+    """Argument type: `MIN:MAX`, of which either may be left out."""
+    match = re.fullmatch(r"(\d*\.?\d+)?:(\d*\.?\d+)?", text)
+    if match is None:
+        raise argparse.ArgumentTypeError(f"must be MIN:MAX, MIN: or :MAX; got {text!r}")
+    low, high = float(match[1] or 0), float(match[2] or math.inf)
+    if low > high:
+        raise argparse.ArgumentTypeError(f"MIN must be at most MAX; got {text!r}")
+    return low, high
+
+
+def _shares(text: str) -> Bounds:
+    """Argument type: the same, from 0 to 1."""
+    bounds = _bounds(text)
+    if any(1 < bound < math.inf for bound in bounds):
+        raise argparse.ArgumentTypeError(f"must be shares from 0 to 1, such as 0.1:0.9; got {text!r}")
+    return bounds
+
+
 def run(args: argparse.Namespace) -> int:
     check_not_read([*args.files, args.references], args.output, *(seed_files(args.output) if args.output else ()))
     counts = ReadCounts()
@@ -102,6 +148,10 @@ def run(args: argparse.Namespace) -> int:
         options = TrainingOptions(
             per_problem=args.per_problem,
             pick=args.pick,
+            prefer=args.prefer,
+            length=args.length,
+            pass_rate=args.pass_rate,
+            metadata=args.metadata,
             seed=args.seed,
             template=SolutionPrompt.from_name(args.prompt or "problem").chat,
             prompts={} if args.prompt else {prompt.label(is_chat=True): prompt.chat for prompt in known},

@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import math
 import random
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -112,6 +113,9 @@ EXPORTERS: dict[str, Exporter] = {
 
 
 Record = dict[str, Any]
+Bounds = tuple[float, float]  # both count as inside
+ANY: Bounds = (0, math.inf)
+MAX_BARE = 80  # characters of a reply that may only state its answer
 _PROMPT = re.compile(r"[\w.-]+-[0-9a-f]{8}")
 
 
@@ -123,6 +127,10 @@ class TrainingOptions:
         per_problem: maximum number of records per problem; for `kto`, of correct and of incorrect ones.
         pick: incorrect samples to take first: those with the highest score, or without scores those with the most
             frequent answer ("hardest"), or any ("random").
+        prefer: correct samples to take first: any, the shortest, or those with the highest score.
+        length: of the samples that are used, in characters and with their reasoning.
+        pass_rate: of the problems that are used: the share of all their samples that is correct.
+        metadata: whether records also have the problem's id, its expected answer and the samples' scores.
         seed: of the random choices. Those of a problem depend only on the seed and its id.
         template: the user's message, with `{problem}` in place of the question, if `prompts` lacks the sample's.
         prompts: the message for each name in the `prompt` field of samples.
@@ -134,6 +142,10 @@ class TrainingOptions:
 
     per_problem: int = 4
     pick: Literal["hardest", "random"] = "hardest"
+    prefer: Literal["random", "shortest", "best"] = "random"
+    length: Bounds = ANY
+    pass_rate: Bounds = ANY
+    metadata: bool = False
     seed: int = 0
     template: str = "{problem}"
     prompts: Mapping[str, str] = field(default_factory=dict)
@@ -166,20 +178,45 @@ def write_training_data(
         The number of records, and of the problems that they come from.
 
     Raises:
-        InputError: there is nothing to write, or a problem has no text.
+        InputError: there is nothing to write, a problem has no text, or no sample has a score to prefer it by.
     """
     num_problems = 0
 
     def records() -> Iterator[Record]:
         nonlocal num_problems
+        has_scores = False
         for samples in _by_sample(rows, path):
-            found = list(to.records(samples, options))
+            has_scores = has_scores or any(_known_score(row) is not None for row in samples)
+            found = list(to.records(samples, options)) if _is_within(_pass_rate(samples), options.pass_rate) else []
             num_problems += bool(found)
             yield from found
-        if num_problems == 0:  # raised here, so that the output does not appear
-            raise InputError(f"there is nothing to export, because {to.missing}.")
+        # Raised here, so that the output does not appear.
+        if num_problems == 0:
+            limits = "" if options.length == options.pass_rate == ANY else " within --length and --pass-rate"
+            raise InputError(f"there is nothing to export, because {to.missing}{limits}.")
+        if options.prefer == "best" and not has_scores:
+            raise InputError("--prefer best needs scores. Run `quorum score` first, or name their column with --score.")
 
     return write_records(records(), path), num_problems
+
+
+def _pass_rate(rows: Sequence[Row]) -> float:
+    """The share of correct samples. Failed requests say nothing about the problem."""
+    grades = [row.symbolic_correct for row in rows if row.symbolic_correct is not None and row.finish_reason != "error"]
+    return sum(grades) / len(grades) if grades else 0.0
+
+
+def _is_within(value: float, bounds: Bounds) -> bool:
+    return bounds[0] <= value <= bounds[1]
+
+
+def _metadata(options: TrainingOptions, **samples: Row) -> Record:
+    """What a record tells about its problem, and the score of each sample under the name that it is given here."""
+    if not options.metadata:
+        return {}
+    first = next(iter(samples.values()))
+    scores = {name: _known_score(row) for name, row in samples.items()}
+    return {"id": first.id, "expected_answer": first.expected_answer, **scores}
 
 
 def _preferences(rows: Sequence[Row], options: TrainingOptions) -> Iterator[Record]:
@@ -187,18 +224,21 @@ def _preferences(rows: Sequence[Row], options: TrainingOptions) -> Iterator[Reco
     for good, bad in zip(chosen, _incorrect(rows, options)[: options.per_problem], strict=False):
         question = _question(rows, good, options)
         (prompt, better), (_, worse) = (_exchange(question, row, options) for row in (good, bad))
-        yield {"prompt": prompt, "chosen": better, "rejected": worse}
+        metadata = _metadata(options, score_chosen=good, score_rejected=bad)
+        yield {"prompt": prompt, "chosen": better, "rejected": worse, **metadata}
 
 
 def _sft(rows: Sequence[Row], options: TrainingOptions) -> Iterator[Record]:
     for row in _correct(rows, options)[: options.per_problem]:
         question, turns = _question(rows, row, options), turns_of(row)
+        metadata = _metadata(options, score=row)
         if not turns:
             prompt, completion = _exchange(question, row, options)
-            yield {"prompt": prompt, "completion": completion}
+            yield {"prompt": prompt, "completion": completion, **metadata}
         # One record per turn, so that outputs stand only in prompts, and no trainer teaches the model to invent them.
         for place in (place for place, turn in enumerate(turns) if turn["role"] == "assistant"):
-            yield _turn_record([{"role": "user", "content": question}, *turns[:place]], turns[place], turns, options)
+            before = [{"role": "user", "content": question}, *turns[:place]]
+            yield _turn_record(before, turns[place], turns, options) | metadata
 
 
 def _turn_record(before: list[Record], turn: Record, turns: Sequence[Record], options: TrainingOptions) -> Record:
@@ -237,13 +277,31 @@ def _kto(rows: Sequence[Row], options: TrainingOptions) -> Iterator[Record]:
     for label, found in ((True, _correct(rows, options)), (False, _incorrect(rows, options))):
         for row in found[: options.per_problem]:
             prompt, completion = _exchange(_question(rows, row, options), row, options)
-            yield {"prompt": prompt, "completion": completion, "label": label}
+            yield {"prompt": prompt, "completion": completion, "label": label, **_metadata(options, score=row)}
 
 
 def _correct(rows: Sequence[Row], options: TrainingOptions) -> list[Row]:
-    """The complete correct solutions with different texts, in random order."""
+    """The complete correct solutions with different texts, the preferred ones first."""
     found = (row for row in rows if row.symbolic_correct is True and row.finish_reason != "length")
-    return list({(reasoning_of(row), row.generation): row for row in _shuffled(found, options)}.values())
+    ordered = _shuffled(found, options)
+    if options.prefer == "shortest":
+        ordered.sort(key=lambda row: (_is_bare(row), _length(row)))
+    elif options.prefer == "best":
+        ordered.sort(key=_score, reverse=True)
+    distinct: dict[tuple[str | None, str], Row] = {}
+    for row in ordered:
+        distinct.setdefault((reasoning_of(row), row.generation), row)
+    return list(distinct.values())
+
+
+def _length(row: Row) -> int:
+    return len(reasoning_of(row) or "") + len(row.generation)
+
+
+def _is_bare(row: Row) -> bool:
+    """Whether a reply only states its answer. It is the shortest of all, and teaches a model to guess."""
+    numbers = set(re.findall(r"\d+", row.generation)) - set(re.findall(r"\d+", row.predicted_answer or ""))
+    return _length(row) <= MAX_BARE and not numbers
 
 
 def _incorrect(rows: Sequence[Row], options: TrainingOptions) -> list[Row]:
@@ -260,15 +318,21 @@ def _incorrect(rows: Sequence[Row], options: TrainingOptions) -> list[Row]:
 
 
 def _shuffled(rows: Iterable[Row], options: TrainingOptions) -> list[Row]:
-    """The rows that have a solution, in random order."""
+    """The rows that have a solution of an allowed length, in random order."""
     found = [row for row in rows if row.generation.strip() and row.finish_reason != "error"]
+    found = [row for row in found if _is_within(_length(row), options.length)]
     if found:
         random.Random(sample_seed(options.seed, found[0].id, 0)).shuffle(found)
     return found
 
 
 def _score(row: Row) -> float:
-    return -1.0 if row.reward_model_score is None or row.has_nan_score else row.reward_model_score
+    score = _known_score(row)
+    return -1.0 if score is None else score
+
+
+def _known_score(row: Row) -> float | None:
+    return None if row.has_nan_score else row.reward_model_score
 
 
 def _question(rows: Sequence[Row], sample: Row, options: TrainingOptions) -> str:

@@ -115,3 +115,57 @@ def test_without_records_the_old_file_stays(to: str, data: list[Row], message: s
     with pytest.raises(InputError, match=message):
         export(tmp_path, to, data)
     assert (tmp_path / "data.jsonl").read_text() == "precious\n"
+
+
+WORKED = {
+    "The answer is <answer>5</answer>": 0.9,
+    "2 + 3 = 5": 0.5,
+    "We add 2 and 3, and get 5.": 0.8,
+    "We add 2 and 3, which is easy, and then we get 5.": float("nan"),
+}
+
+
+def worked(problem_id: str = "a", num_wrong: int = 0) -> list[Row]:
+    solutions = [(text, score, "5") for text, score in WORKED.items()] + [("It is 6.", 0.1, "6")] * num_wrong
+    return [
+        Row(
+            id=problem_id,
+            sample=sample,
+            problem="What is 2 + 3?",
+            expected_answer="5",
+            generation=text,
+            predicted_answer=answer,
+            symbolic_correct=answer == "5",
+            reward_model_score=score,
+        )
+        for sample, (text, score, answer) in enumerate(solutions)
+    ]
+
+
+@pytest.mark.parametrize(("prefer", "order"), [("shortest", [1, 2, 3, 0]), ("best", [0, 2, 1, 3])])
+def test_the_shortest_or_the_best_samples_come_first(tmp_path: Path, prefer: str, order: list[int]) -> None:
+    assert texts(export(tmp_path, "sft", worked(), prefer=prefer), "completion") == [list(WORKED)[i] for i in order]
+
+
+def test_the_best_samples_need_scores(tmp_path: Path) -> None:
+    with pytest.raises(InputError, match="needs scores"):
+        export(tmp_path, "sft", rows(), prefer="best")
+    assert not (tmp_path / "data.jsonl").exists()
+
+
+def test_the_length_of_a_sample_includes_its_reasoning(tmp_path: Path) -> None:
+    data = [row.model_copy(update={"reasoning": "x" * 50}) if row.sample == 1 else row for row in worked()]
+    assert texts(export(tmp_path, "sft", data, length=(5, 26)), "completion") == [list(WORKED)[2]]
+    with pytest.raises(InputError, match="within --length"):
+        export(tmp_path, "sft", data, length=(0, 3))
+
+
+def test_the_pass_rate_counts_samples_of_any_length(tmp_path: Path) -> None:
+    data = [*worked("easy"), *worked("even", 4), *worked("hard", 12)]
+    records = export(tmp_path, "sft", data, pass_rate=(0.3, 0.5), length=(9, 9), metadata=True)
+    assert [(record["id"], record["expected_answer"], record["score"]) for record in records] == [("even", "5", 0.5)]
+
+
+def test_a_pair_has_both_scores(tmp_path: Path) -> None:
+    (record,) = export(tmp_path, "preferences", worked(num_wrong=1), prefer="best", metadata=True)
+    assert (record["score_chosen"], record["score_rejected"]) == (0.9, 0.1)

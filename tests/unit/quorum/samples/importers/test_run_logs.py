@@ -1,6 +1,9 @@
 """The logs of prime-rl, SkyRL, TRL's chats and slime, in the forms that their sources write."""
 
 import json
+import subprocess
+import sys
+from pathlib import Path
 
 import pyarrow as pa
 import pytest
@@ -205,3 +208,19 @@ def test_pickles_are_refused_with_a_way_on(tmp_path, name):
     (tmp_path / "eval_0.pt").write_bytes(b"PK\x03\x04")
     with pytest.raises(InputError, match=r"opens no pickles.*JSON Lines"):
         list(read_rows([tmp_path / name]))
+
+
+@pytest.mark.slow
+def test_the_manual_converts_the_rollouts_of_slime(tmp_path):
+    import torch
+
+    for step in STEPS:
+        samples = [
+            {"prompt": f"What is {n} + 100?", "response": f"\\boxed{{{n + 100 * (n < NUM_RIGHT[step])}}}"}
+            | {"label": str(n + 100), "reward": float(n < NUM_RIGHT[step]), "status": "completed"}
+            for n in range(8)
+        ]
+        torch.save({"rollout_id": step, "samples": samples}, tmp_path / f"eval_{step}.pt")
+    page = (Path(__file__).parents[5] / "docs/formats.md").read_text(encoding="utf-8")
+    subprocess.run([sys.executable, "-c", page.split("```py\n")[1].split("```")[0]], cwd=tmp_path, check=True)
+    assert curve(tmp_path / "rollouts.jsonl") == CURVE
