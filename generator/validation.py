@@ -12,10 +12,6 @@ from quorum.training.session import Session
 from quorum.training.validation import live_model
 
 
-def ids_and_texts(problems: Sequence[ProblemRow]) -> list[tuple[str, str]]:
-    return [(problem.id, problem.problem) for problem in problems]
-
-
 def pass_rate(session: Session, card: ModelCard, problems: Sequence[ProblemRow], plan: SamplingPlan) -> float:
     """Pass@N: the share of problems that at least one of N samples solves. Every process samples some of them."""
 

@@ -12,6 +12,7 @@ from quorum.samples.fields.parse import fault_at, shown
 from quorum.samples.write import atomic_file
 
 AS_SET = {"as_set": True}  # when dumping: leave open what the machine decides, so that the recipe reads back the same
+_ALTERNATIVES = {"max_steps": "epochs", "epochs": "max_steps"}  # overriding one removes the other
 
 
 class Section(BaseModel):
@@ -30,7 +31,7 @@ def load_recipe(recipe: type[R], path: Path | None, overrides: Sequence[str] = (
         recipe: the expected type.
         path: a YAML file; None for the defaults.
         overrides: `a.b=value`, with the value in YAML; later ones win. `a.0.b` refers to an element of a list, and
-            `null` removes a setting.
+            `null` removes a setting. `max_steps` and `epochs` replace each other.
 
     Raises:
         InputError: the file does not exist or is not YAML, a key is unknown, or a value is invalid.
@@ -99,6 +100,8 @@ def _apply(fields: dict[str, Any], override: str) -> None:
         parent[_index(parent, keys[-1], override)] = value
     else:
         parent[keys[-1]] = value
+        if value is not None and keys[-1] in _ALTERNATIVES:
+            parent.pop(_ALTERNATIVES[keys[-1]], None)
 
 
 def _child(parent: Any, key: str, override: str) -> Any:

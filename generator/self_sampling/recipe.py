@@ -1,7 +1,7 @@
 """The recipe of self-sampling."""
 
 from pathlib import Path
-from typing import Literal, Self
+from typing import Any, Literal, Self
 
 from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt, model_validator
 
@@ -88,7 +88,7 @@ class SelfSamplingRecipe(TrainingRecipe):
     data: ReferenceSection = Field(description="problems to learn from")
     solutions: Kind = Field(default="programs", description="kind of solutions: programs or words")
     partial: bool = Field(
-        default=True, description="also learn from and continue partially correct solutions; only for programs"
+        default=True, description="also learn from and continue partially correct programs; off for words"
     )
     objective: Objective = Field(default="mle-aug", description="mle, mle-aug, mml or beta-mml")
     beta: float = Field(default=0.25, gt=0.0, le=1.0, description="beta of beta-mml")
@@ -101,10 +101,16 @@ class SelfSamplingRecipe(TrainingRecipe):
     )
     batch: ProblemBatchSection = Field(default=ProblemBatchSection(), description="problems per step")
 
+    @model_validator(mode="before")
+    @classmethod
+    def _fill_in_partial(cls, fields: Any) -> Any:
+        is_words = isinstance(fields, dict) and fields.get("solutions") == "words"
+        return {"partial": False, **fields} if is_words else fields
+
     @model_validator(mode="after")
     def _check(self) -> Self:
         if self.model.from_ is None:
             raise ValueError("set `model.from`: new weights need `quorum train ssft` first")
         if self.partial and self.solutions == "words":
-            raise ValueError("set `partial: false`: solutions in words cannot be partially correct")
+            raise ValueError("remove `partial`: solutions in words cannot be partially correct")
         return self

@@ -208,7 +208,10 @@ def load_training_problems(
         if sample.is_correct
     ]
     if not problems:
+        has_words = recipe.solutions == "programs" and any(row.solution for row in rows)
+        remedy = "To learn the solutions in words, set `solutions: words`." if has_words else "Check these columns."
         raise InputError(
-            f"{path}: none of the {len(rows):,} rows has an `expected_answer` and a `{name}` that gives this answer."
+            f"{path}: none of the {len(rows):,} rows has an `expected_answer` and a `{name}` that gives this answer. "
+            f"{remedy}"
         )
     return problems

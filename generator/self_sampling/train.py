@@ -24,7 +24,6 @@ from quorum.generator.self_sampling.losses import problem_losses
 from quorum.generator.self_sampling.recipe import REFERENCES, SelfSamplingRecipe
 from quorum.generator.self_sampling.report import DRAWING, write_report
 from quorum.generator.self_sampling.solution import TrainingProblem, load_training_problems
-from quorum.generator.validation import ids_and_texts
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard, read_card
 from quorum.models.prompts import SolutionPrompt
@@ -41,7 +40,7 @@ from quorum.training.merged_copy import merged_if_faster
 from quorum.training.models import context_length, model_config, model_source
 from quorum.training.passes import Units
 from quorum.training.preflight import TRIAL_TOKENS, preflight
-from quorum.training.problem_files import describe_columns, held_out_problems
+from quorum.training.problem_files import describe_columns, held_out_problems, ids_and_texts
 from quorum.training.processes import Process
 from quorum.training.run_folder import (
     RunFolder,

@@ -12,7 +12,7 @@ from quorum.generator.batch import SamplingPlan
 from quorum.generator.ssft.data import SsftData, load_data, tokenizer_texts
 from quorum.generator.ssft.recipe import SsftRecipe, ValidationSection
 from quorum.generator.ssft.rows import describe_source, learned_solutions, trained_prompt
-from quorum.generator.validation import ids_and_texts, pass_rate
+from quorum.generator.validation import pass_rate
 from quorum.models import SamplingParams
 from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
@@ -25,7 +25,7 @@ from quorum.training.logprobs import check_packing, completion_loss
 from quorum.training.models import context_length, model_config, model_source, train_bpe
 from quorum.training.passes import Units
 from quorum.training.preflight import TRIAL_TOKENS, preflight
-from quorum.training.problem_files import held_out_problems
+from quorum.training.problem_files import held_out_problems, ids_and_texts
 from quorum.training.processes import Process
 from quorum.training.run_folder import RunFolder, TrainingLog, TrainingState, run_training, seed_step
 from quorum.training.session import (

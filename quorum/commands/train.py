@@ -212,7 +212,8 @@ def _train(args: argparse.Namespace, recipe: Any) -> int:
     trainer = importlib.import_module(f"{TRAINERS[args.trainer][0]}.train")
     train = partial(trainer.train, recipe, args.output, overwrite=args.overwrite)
     starts_ranks = args.trainer not in PIPELINES and (args.gpus or 1) > 1 and num_launched() == 1
-    with using_gpus(args.gpus), _cluster(args):
+    checks_gpus_itself = args.trainer in PIPELINES and args.gpus is None  # after its data, which is quicker
+    with contextlib.nullcontext() if checks_gpus_itself else using_gpus(args.gpus), _cluster(args):
         model = run_on_ranks(train, num_ranks=args.gpus) if starts_ranks else train()
     if is_first():  # torchrun starts several processes
         print(model, flush=True)

@@ -13,13 +13,14 @@ import quorum.evaluator.train
 import quorum.generator.self_sampling.train
 import quorum.generator.ssft.train
 from quorum.models.loading import load_tokenizer
-from quorum.models.model_folder import read_card
 from quorum.pipelines.sections import SamplesSection
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
-from quorum.pipelines.self_training.train import with_chat
+from quorum.pipelines.self_training.train import check_rounds, with_chat
+from quorum.pipelines.sequential.base_model import with_base_prompt
 from quorum.pipelines.sequential.chain import used_problems
+from quorum.pipelines.sequential.checks import check_sequence
 from quorum.pipelines.sequential.recipe import SequentialRecipe
-from quorum.problems import HeldOut, ProblemRow, check_apart, read_problems
+from quorum.problems import ProblemRow, read_problems
 from quorum.samples.write import atomic_file, write_lines
 from quorum.training.dry_run import MakeJob, TrainingEstimate, changed, estimate
 from quorum.training.models import model_source
@@ -57,19 +58,27 @@ def trainings(recipe: SequentialRecipe | SelfTrainingRecipe, folder: Path, *, nu
         InputError: the real run would refuse the recipe, its data or its model.
     """
     is_sequential = isinstance(recipe, SequentialRecipe)
+    if isinstance(recipe, SequentialRecipe):
+        check_sequence(recipe)
+        recipe = with_base_prompt(recipe)
+    else:
+        check_rounds(recipe)
     path = recipe.samples.problems if isinstance(recipe, SequentialRecipe) else recipe.problems
     problems = list(read_problems([path]))
-    held_out = [HeldOut.read(each) for each in recipe.held_out_files]
-    check_apart(((row.id, row.problem) for row in problems), held_out, name=str(path))
     first = recipe.generator if isinstance(recipe, SequentialRecipe) else recipe.supervised
-    model = str(folder / "model")
-    if first is not None:
+    model, samples = str(folder / "model"), folder / "samples.jsonl"
+    if isinstance(recipe, SequentialRecipe) and not recipe.has_ssft:
+        model = model_source(recipe.generator.model.from_ or "")
+        data = (changed(recipe.generator.data[0], {"path": folder / "correct.jsonl"}),)
+        last = changed(recipe.generator, {"model.from_": model, "data": data, "run.max_steps": recipe.again.max_steps})
+        made_up = MadeUp(problems[: recipe.samples.limit], recipe.samples.num_samples, recipe.samples.max_tokens)
+        yield made_up.training("generator", quorum.generator.ssft.train.job, last, data[0].path, num_gpus)
+    elif first is not None:
         checked = changed(first, {"disjoint_from": (*first.disjoint_from, *recipe.held_out_files)})
         needs = estimate(quorum.generator.ssft.train.job, checked, num_gpus=num_gpus)
         yield Training("generator" if is_sequential else "supervised", quorum.generator.ssft.train.job, needs)
         needs.session.base.config.save_pretrained(model)
         needs.session.tokenizer.save_pretrained(model)
-    samples = folder / "samples.jsonl"
     if isinstance(recipe, SequentialRecipe):
         if recipe.self_sampling is not None:
             job, section = quorum.generator.self_sampling.train.job, recipe.self_sampling
@@ -80,7 +89,7 @@ def trainings(recipe: SequentialRecipe | SelfTrainingRecipe, folder: Path, *, nu
         yield made_up.training("evaluator", quorum.evaluator.train.job, evaluator, samples, num_gpus)
         return
     model = model if recipe.model is None else model_source(recipe.model)
-    training = with_chat(changed(recipe, {"model": model}), read_card(Path(model))).training
+    training = with_chat(changed(recipe, {"model": model})).training
     data = (changed(training.data[0], {"path": samples}), *training.data[1:])
     num_kept = min(recipe.keep.per_problem or recipe.sampling.num_samples, recipe.sampling.num_samples)
     made_up = MadeUp(problems[: recipe.problems_per_round], num_kept, recipe.sampling.max_tokens)
@@ -100,7 +109,7 @@ def describe_hours(recipe: SequentialRecipe | SelfTrainingRecipe, estimates: Seq
     first, last = estimates[0], estimates[-1]
     if isinstance(recipe, SequentialRecipe):
         again_h = NUM_AGAIN * replace(first, num_steps=recipe.again.max_steps).hours
-        training_h = sum(each.hours for each in estimates) + again_h
+        training_h = sum(each.hours for each in (estimates if recipe.has_ssft else estimates[1:])) + again_h
         max_tokens = _max_tokens(recipe.samples, recipe.validation_samples) + 3 * _max_tokens(recipe.test)
         if (section := recipe.self_sampling) is not None:
             per_step = section.batch.problems * section.sampling.num_samples * section.sampling.max_tokens

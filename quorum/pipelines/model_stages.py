@@ -5,6 +5,7 @@ not by name.
 """
 
 import contextlib
+import importlib
 import itertools
 import os
 import shutil
@@ -16,9 +17,6 @@ from typing import Any, TypeVar
 
 from pydantic import BaseModel
 
-import quorum.evaluator.train
-import quorum.generator.self_sampling.train
-import quorum.generator.ssft.train
 from quorum.config import check_recipe, load_recipe, write_recipe
 from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.evaluator.scored_files import rows_to_score, score_file
@@ -33,7 +31,7 @@ from quorum.models import SamplingParams
 from quorum.models.model_folder import MODEL_FILES, content_digest
 from quorum.models.names import members
 from quorum.models.options import PromptOptions
-from quorum.models.prompts import SolutionPrompt
+from quorum.models.prompts import SolutionPrompt, uses_chat
 from quorum.models.vllm_names import VLLM
 from quorum.pipelines.sections import SamplesSection, VllmOptions
 from quorum.pipelines.stages import INPUT, Settings, Stage, input_settings, stage_settings
@@ -49,15 +47,15 @@ from quorum.samples import read_rows
 from quorum.samples.by_problem import StoredRows
 from quorum.samples.write import atomic_folder
 from quorum.terminal import Progress
-from quorum.training.run_folder import RunFolder, remove_checkpoints
 from quorum.training.settings import MEMORY_SETTINGS
 
 OptionsT = TypeVar("OptionsT", bound=PromptOptions)
 StageRecipe = SsftRecipe | SelfSamplingRecipe | EvaluatorRecipe
+# By name, because PyTorch takes seconds to import, and a pipeline first checks its recipe and its data.
 TRAINERS = {
-    SsftRecipe: quorum.generator.ssft.train,
-    SelfSamplingRecipe: quorum.generator.self_sampling.train,
-    EvaluatorRecipe: quorum.evaluator.train,
+    SsftRecipe: "quorum.generator.ssft.train",
+    SelfSamplingRecipe: "quorum.generator.self_sampling.train",
+    EvaluatorRecipe: "quorum.evaluator.train",
 }
 Sources = Mapping[str, Path | Stage]
 """Inputs by their place in a recipe, such as `model.from` or `data.0.path`."""
@@ -87,12 +85,14 @@ def training_stage(name: str, recipe: StageRecipe, sources: Sources) -> Stage:
 
 
 def _train(kind: type[StageRecipe], unset: Sequence[str], settings: Settings, folder: Path) -> None:
+    from quorum.training.run_folder import RunFolder, remove_checkpoints
+
     recipe = check_recipe(kind, {**settings, "run": {**settings["run"], **dict.fromkeys(unset)}}, folder.name)
     if is_first() and (path := folder / "recipe.yaml").exists():  # the run resumes, perhaps with renamed files
         begun = load_recipe(kind, path).run
         run = recipe.run.model_copy(update={name: getattr(begun, name) for name in unset})
         write_recipe(recipe.model_copy(update={"run": run}), path)
-    trainer = TRAINERS[kind]
+    trainer = importlib.import_module(TRAINERS[kind])
     if runs_in_place() and recipe.run.deepspeed is None:
         trainer.train(recipe, folder)
     else:
@@ -140,6 +140,22 @@ def with_prompt_text(options: OptionsT) -> OptionsT:
     if options.prompt is None or options.prompt in PROMPTS:
         return options
     return options.model_copy(update={"prompt": SolutionPrompt.from_name(options.prompt).text})
+
+
+def base_prompt(model: str, options: PromptOptions) -> SolutionPrompt:
+    """The prompt that a model's samples are drawn with: its own if Quorum trained it, else that of the options."""
+    card = model_card(model, "generator")
+    return solution_prompt_of(card, options if card is None else PromptOptions())
+
+
+def base_uses_chat(model: str, options: PromptOptions) -> bool:
+    """Whether a model's samples are drawn with its chat template."""
+    from quorum.models.loading import load_tokenizer
+
+    card = model_card(model, "generator")
+    if card is None and options.chat is not None:
+        return options.chat
+    return uses_chat(load_tokenizer(model), card)
 
 
 def model_input(model: Stage | Path | str) -> tuple[str, dict[str, Path | Stage]]:

@@ -1,7 +1,7 @@
 """Recipe sections that the pipelines share."""
 
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt
 
@@ -29,3 +29,8 @@ class SamplesSection(PromptOptions):
         default=None, description="solved problems to put before each problem; trained models remember their own"
     )
     vllm: VllmOptions = Field(default=None, description=VLLM_HELP)
+
+    def prompted_like(self, other: PromptOptions, *, examples: Path | None) -> Self:
+        """The section with another one's prompt and these examples, where it has none of its own."""
+        given = {name: getattr(other, name) for name in PromptOptions.model_fields} | {"examples": examples}
+        return self.model_copy(update={name: value for name, value in given.items() if getattr(self, name) is None})

@@ -1,6 +1,7 @@
 """The files of problems that trainers read: which columns they take, and what they need."""
 
 import itertools
+from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.errors import InputError
@@ -37,3 +38,7 @@ def held_out_problems(path: Path, *, limit: int | None) -> tuple[ProblemRow, ...
     if not problems:
         raise InputError(f"{path}: no problem has an `expected_answer`. Add a column `answer`.")
     return problems
+
+
+def ids_and_texts(problems: Sequence[ProblemRow]) -> list[tuple[str, str]]:
+    return [(problem.id, problem.problem) for problem in problems]

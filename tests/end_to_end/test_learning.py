@@ -6,8 +6,8 @@ import pytest
 
 from quorum.config import load_recipe
 from quorum.models.model_folder import read_card
+from quorum.pipelines.sequential.plan import sequential_stages
 from quorum.pipelines.sequential.recipe import SequentialRecipe
-from quorum.pipelines.sequential.train import sequential_stages
 from quorum.pipelines.stages import run_stages, stages_for
 from quorum.problems import read_problems
 from quorum.problems.named import with_problem_files

@@ -21,8 +21,8 @@ from quorum.evaluator.calibration import calibration_of
 from quorum.models.model_folder import read_card
 from quorum.pipelines.sequential.chain import CALIBRATION
 from quorum.pipelines.sequential.comparison import accuracies
+from quorum.pipelines.sequential.plan import sequential_stages
 from quorum.pipelines.sequential.recipe import SequentialRecipe
-from quorum.pipelines.sequential.train import sequential_stages
 from quorum.pipelines.stages import run_stages, stages_for, start_pipeline
 from quorum.problems.named import with_problem_files
 from quorum.reranking.display.numbers import percent

@@ -7,11 +7,15 @@ from pathlib import Path
 from typing import Any
 
 from quorum.generator.ssft.rows import trained_prompt
-from quorum.loading.by_name import model_card
-from quorum.loading.generation import solution_prompt_of
 from quorum.models.model_folder import read_card
-from quorum.models.options import PromptOptions
-from quorum.pipelines.model_stages import model_input, samples_stage, scores_stage, training_stage, with_prompt_text
+from quorum.pipelines.model_stages import (
+    base_prompt,
+    model_input,
+    samples_stage,
+    scores_stage,
+    training_stage,
+    with_prompt_text,
+)
 from quorum.pipelines.sections import SamplesSection
 from quorum.pipelines.self_training import work
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
@@ -98,8 +102,7 @@ def learned_prompt(recipe: SelfTrainingRecipe) -> str:
     if recipe.supervised is not None:
         return trained_prompt(recipe.supervised)
     assert recipe.model is not None
-    card = model_card(recipe.model, "generator")
-    prompt = solution_prompt_of(card, recipe.sampling if card is None else PromptOptions())
+    prompt = base_prompt(recipe.model, recipe.sampling)
     if recipe.grading == "tests":
         prompt = prompt.for_code()
     return prompt.chat if recipe.training.chat else prompt.text
@@ -271,8 +274,7 @@ def _evaluated(recipe: SelfTrainingRecipe, number: int, model: Model) -> dict[st
 
 def _evaluation(recipe: SelfTrainingRecipe, name: str, section: SamplesSection, model: Model) -> Stage:
     if isinstance(model, str):  # is not trained, so it needs the prompt of the samples
-        unset = [name for name in (*PromptOptions.model_fields, "examples") if getattr(section, name) is None]
-        section = section.model_copy(update={name: getattr(recipe.sampling, name) for name in unset})
+        section = section.prompted_like(recipe.sampling, examples=recipe.sampling.examples)
     drawn = samples_stage(name, section, model, greedy=not name.startswith(("validation", "seen")))
     return _graded(recipe, drawn, section.problems)
 

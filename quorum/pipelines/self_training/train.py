@@ -4,13 +4,11 @@ import json
 from pathlib import Path
 
 from quorum.errors import InputError
-from quorum.generator.ssft.rows import check_source
 from quorum.loading.by_name import model_card
-from quorum.models.loading import load_tokenizer
 from quorum.models.model_folder import ModelCard
 from quorum.models.options import PromptOptions
-from quorum.models.prompts import uses_chat
-from quorum.pipelines.model_stages import place_model
+from quorum.pipelines.checks import check_models, check_problems, check_samples, check_ssft, own_held_out, say_once
+from quorum.pipelines.model_stages import base_uses_chat, place_model
 from quorum.pipelines.self_training.analysis import (
     analyse,
     best_round,
@@ -19,14 +17,16 @@ from quorum.pipelines.self_training.analysis import (
     validation_accuracy,
 )
 from quorum.pipelines.self_training.markdown import by_round, conclusion, to_markdown
-from quorum.pipelines.self_training.plan import base_round, next_round, transfer_stage
+from quorum.pipelines.self_training.plan import MEASURED, base_round, next_round, transfer_stage
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
 from quorum.pipelines.stages import Stage, run_stages, stages_for, start_pipeline
-from quorum.problems import HeldOut, check_apart, read_examples, read_problems
+from quorum.problems import HeldOut, read_examples
 from quorum.problems.named import with_problem_files
 from quorum.runs.ranks import is_first
 from quorum.samples.write import atomic_file, remove_folder
 from quorum.terminal import say
+from quorum.training.problem_files import describe_columns, held_out_problems
+from quorum.training.settings import ModelSection
 
 
 def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) -> Path:
@@ -46,19 +46,8 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
         QuorumError: no sample is worth learning from, or the disk cannot be written.
     """
     recipe = with_problem_files(recipe)
-    card = None if recipe.model is None else model_card(recipe.model, "generator")
-    _check_prompt(recipe, card)
-    recipe = with_chat(recipe, card)
-    held_out = [HeldOut.read(path) for path in recipe.held_out_files]
-    problems = ((row.id, row.problem) for row in read_problems([recipe.problems]))
-    check_apart(problems, held_out, name=str(recipe.problems))
-    supervised = () if recipe.supervised is None else recipe.supervised.data
-    for source in (*supervised, *recipe.training.data[1:]):  # the first one is the round's own samples
-        check_source(source, held_out)
-    for path in {recipe.sampling.examples, recipe.training.examples}:
-        read_examples(path, held_out=held_out)
-    if recipe.supervised is not None:
-        read_examples(recipe.supervised.examples, held_out=held_out)
+    check_rounds(recipe)
+    recipe = with_chat(recipe)
     stages = start_pipeline(recipe, folder)
 
     rounds = [base_round(recipe)]
@@ -66,8 +55,7 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
     accuracies = [validation_accuracy(rounds[0], done, seed=recipe.seed)]
     while len(rounds) <= recipe.rounds and not should_stop(accuracies, recipe.patience):
         rounds.append(next_round(recipe, rounds))
-        if is_first():
-            say(f"round {len(rounds) - 1} of {recipe.rounds}")
+        say_once(f"round {len(rounds) - 1} of {recipe.rounds}")
         done = run_stages(rounds[-1].stages, stages, say=say, before=done)
         accuracies.append(validation_accuracy(rounds[-1], done, seed=recipe.seed))
 
@@ -92,6 +80,32 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
     return done[model.name].output if isinstance(model, Stage) else Path(model)
 
 
+def check_rounds(recipe: SelfTrainingRecipe) -> None:
+    """Check the data and then the models of all stages, and say which columns are read.
+
+    Raises:
+        InputError: some stage would refuse them.
+    """
+    _check_prompt(recipe, None if recipe.model is None else model_card(recipe.model, "generator"))
+    held_out, is_text = [HeldOut.read(path) for path in recipe.held_out_files], recipe.grading != "tests"
+    if recipe.supervised is not None:
+        check_ssft("supervised", recipe.supervised, recipe.supervised.data, held_out)
+    say_once(f"problems: {describe_columns(recipe.problems, 'expected_answer')}")
+    check_problems(recipe.problems, [*held_out, *own_held_out(recipe.training)])
+    if is_text and recipe.majority is None and recipe.keep.evaluator is None:
+        held_out_problems(recipe.problems, limit=1)
+    read_examples(recipe.sampling.examples, held_out=held_out)
+    check_ssft("training", recipe.training, recipe.training.data[1:], held_out)  # the first source is the samples
+    for name in (*MEASURED, "transfer"):
+        if (section := getattr(recipe, name)) is not None:
+            check_samples(name, section, held_out, is_text=is_text)
+    if recipe.supervised is not None:
+        check_models(recipe.supervised, {"supervised": recipe.supervised, "training": recipe.training})
+    else:
+        model = ModelSection(from_=recipe.model, attention=recipe.training.model.attention)
+        check_models(recipe.training.model_copy(update={"model": model}), {"training": recipe.training})
+
+
 def _check_prompt(recipe: SelfTrainingRecipe, card: ModelCard | None) -> None:
     """Refuse a prompt for the samples if the base model has its own, which it keeps."""
     if card is None and recipe.supervised is None:
@@ -104,15 +118,13 @@ def _check_prompt(recipe: SelfTrainingRecipe, card: ModelCard | None) -> None:
             )
 
 
-def with_chat(recipe: SelfTrainingRecipe, card: ModelCard | None) -> SelfTrainingRecipe:
+def with_chat(recipe: SelfTrainingRecipe) -> SelfTrainingRecipe:
     """Train with a chat template if the base model uses one, unless the recipe says otherwise."""
     if "chat" in recipe.training.model_fields_set:
         return recipe
     if recipe.supervised is not None:
         chat = recipe.supervised.chat
-    elif recipe.sampling.chat is not None:
-        chat = recipe.sampling.chat
     else:
         assert recipe.model is not None
-        chat = uses_chat(load_tokenizer(recipe.model), card)
+        chat = base_uses_chat(recipe.model, recipe.sampling)
     return recipe.model_copy(update={"training": recipe.training.model_copy(update={"chat": chat})})

@@ -1,4 +1,4 @@
-"""The optional stages of a sequence: the solutions that self-sampling found, and a calibration."""
+"""The optional stages of a sequence: the solutions that the generator found, and a calibration."""
 
 import json
 from collections.abc import Sequence
@@ -12,7 +12,8 @@ from quorum.generator.ssft.recipe import SourceSection
 from quorum.models.model_folder import read_card, write_card
 from quorum.pipelines.model_stages import place_model, samples_stage, scores_stage
 from quorum.pipelines.sections import SamplesSection
-from quorum.pipelines.sequential.recipe import SequentialRecipe
+from quorum.pipelines.self_training.work import KEPT, select
+from quorum.pipelines.sequential.recipe import CORRECT, SequentialRecipe
 from quorum.pipelines.stages import Settings, Stage, input_settings
 from quorum.problems import read_problems
 from quorum.problems.held_out import problem_hash
@@ -20,7 +21,6 @@ from quorum.reranking.grading.grade import grade_rows
 from quorum.samples import read_rows
 from quorum.samples.write import atomic_file, write_lines
 from quorum.terminal import say
-from quorum.training.run_folder import RunFolder
 
 FOUND, CALIBRATION = "found", "calibration"
 TOO_FEW = (
@@ -42,7 +42,16 @@ def found_source(kind: Kind) -> SourceSection:
     return SourceSection(path=Path(FOUND), fields={"problem": "problem", "solution": REFERENCES[kind]})
 
 
+def correct_stage(samples: Stage, section: SamplesSection) -> Stage:
+    """The distinct correct samples, at most as many of a problem as ReST-EM keeps."""
+    settings = {"keep": {"distinct": "text"}, "round": 1, "trials": None, "num_samples": section.num_samples}
+    inputs = {"rows": samples}
+    return Stage(name=CORRECT, settings=input_settings(inputs) | settings, inputs=inputs, work=select, output=KEPT)
+
+
 def _write_found(settings: Settings, folder: Path) -> None:
+    from quorum.training.run_folder import RunFolder  # imports PyTorch
+
     buffers = RunFolder(Path(settings["model"]).parent).buffers
     rows = (
         {"id": f"{buffer['task_id']}/{number}", "problem": buffer["metadata"]["text"], settings["field"]: solution}

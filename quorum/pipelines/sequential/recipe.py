@@ -13,6 +13,7 @@ from quorum.pipelines.sections import SamplesSection
 from quorum.training.settings import OptimizerSection
 
 GENERATOR, SAMPLES, VALIDATION_SAMPLES = "generator", "samples", "validation-samples"  # stages that the recipe names
+CORRECT = "correct-samples"  # the stage that takes the place of `generator.data` if there is none
 
 
 class AgainSection(Section):
@@ -27,7 +28,10 @@ class AgainSection(Section):
 class SequentialRecipe(Section):
     """Generator, evaluator, generator again; and a control that leaves out the evaluator."""
 
-    generator: SsftRecipe = Field(description="the first training as a generator")
+    generator: SsftRecipe = Field(
+        description="the first training as a generator. Without `data` and the length of `run`, there is none: the "
+        "sequence starts from `model.from`, and its last training learns that model's correct samples"
+    )
     self_sampling: SelfSamplingRecipe | None = Field(
         default=None,
         description="self-sampling after the first training, without `model`. The last training also learns the "
@@ -52,7 +56,7 @@ class SequentialRecipe(Section):
     @model_validator(mode="before")
     @classmethod
     def _fill_in_stages(cls, fields: Any) -> Any:
-        return fill_in_stages(_fill_in_self_sampling(fields))
+        return fill_in_stages(_fill_in_self_sampling(_fill_in_generator(fields)))
 
     @model_validator(mode="after")
     def _check(self) -> Self:
@@ -61,13 +65,39 @@ class SequentialRecipe(Section):
             raise ValueError("self_sampling: remove `model`. It starts from the generator.")
         if self.self_sampling is not None and self.generator.chat:
             raise ValueError("self-sampling uses no chat template. Remove `generator.chat` or `self_sampling`.")
+        if not self.has_ssft and self.generator.model.from_ is None:
+            raise ValueError("new weights (`generator.model.architecture`) need solutions in `generator.data`.")
+        if not self.has_ssft and self.self_sampling is not None:
+            raise ValueError(
+                "self-sampling needs reference solutions. Set `generator.data`, or remove `self_sampling`."
+            )
         return self
+
+    @property
+    def has_ssft(self) -> bool:
+        """Whether the generator first learns reference solutions."""
+        return self.generator.data[0].path != Path(CORRECT)
 
     @property
     def held_out_files(self) -> tuple[Path, ...]:
         """Problems that no stage may learn from."""
         validation = () if self.validation_samples is None else (self.validation_samples.problems,)
         return (self.test.problems, *validation)
+
+
+def _fill_in_generator(fields: Any) -> Any:
+    """Without data, the section describes only the last training, whose length is set in `again`."""
+    section = fields.get("generator") if isinstance(fields, dict) else None
+    if not isinstance(section, dict) or section.get("data") is not None:
+        return fields
+    run = section.get("run") or {}
+    if not isinstance(run, dict) or run.get("max_steps") or run.get("epochs") or section.get("optimizer"):
+        raise ValueError(
+            "the setting `generator.data` is missing. To skip SSFT, also remove `generator.optimizer` and the length "
+            "of `generator.run`; `again` has those of the last training"
+        )
+    filled = {"data": [{"path": CORRECT}], "run": {**run, "max_steps": 1}, "optimizer": {}}
+    return {**fields, "generator": {"length": {"skip_too_long": True}, **section, **filled}}
 
 
 def _fill_in_self_sampling(fields: Any) -> Any:

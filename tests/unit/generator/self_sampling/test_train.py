@@ -261,7 +261,7 @@ def test_partial_solutions_end_with_a_line_break(start: tuple[Path, dict[str, An
 def test_refuses_invalid_recipes(start: tuple[Path, dict[str, Any]]) -> None:
     _, recipe = start
     for changes, message in (
-        ({"solutions": "words"}, "set `partial: false`"),
+        ({"solutions": "words", "partial": True}, "remove `partial`"),
         ({"model": {"architecture": "llama"}}, "set `model.from`"),
         ({"beta": 1.5}, "less than or equal to 1"),
         ({"objective": "mle_aug"}, "'mle-aug'"),

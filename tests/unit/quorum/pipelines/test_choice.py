@@ -8,8 +8,8 @@ import pytest
 from quorum.config import load_recipe
 from quorum.pipelines.sequential.choice import choice_reason, choice_stage, choosing_samples
 from quorum.pipelines.sequential.comparison import stage_table
+from quorum.pipelines.sequential.plan import sequential_stages
 from quorum.pipelines.sequential.recipe import SequentialRecipe
-from quorum.pipelines.sequential.train import sequential_stages
 
 RECIPE = Path(__file__).parents[4] / "recipes" / "words-full-cpu.yaml"
 

@@ -10,8 +10,8 @@ from quorum.pipelines.model_stages import samples_stage
 from quorum.pipelines.sections import SamplesSection
 from quorum.pipelines.self_training.plan import base_round, next_round
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
+from quorum.pipelines.sequential.plan import sequential_stages
 from quorum.pipelines.sequential.recipe import SequentialRecipe
-from quorum.pipelines.sequential.train import sequential_stages
 from quorum.pipelines.stages import RELEASED, Stage, stage_hash, stage_settings
 
 RUN = {"max_steps": 5}

@@ -163,9 +163,9 @@ def test_the_base_model_is_measured_with_the_prompt_of_its_samples() -> None:
 def test_a_chat_model_keeps_its_template(tmp_path: Path) -> None:
     model = str(save_tiny_model(tmp_path / "model", chat=True))
     of = recipe(model=model, sampling={"prompt": "problem"})
-    assert with_chat(of, None).training.chat
-    assert not with_chat(recipe(model=model, sampling={"chat": False}), None).training.chat
-    assert not with_chat(recipe(model=model, training={"run": {"max_steps": 1}, "chat": False}), None).training.chat
+    assert with_chat(of).training.chat
+    assert not with_chat(recipe(model=model, sampling={"chat": False})).training.chat
+    assert not with_chat(recipe(model=model, training={"run": {"max_steps": 1}, "chat": False})).training.chat
 
 
 def test_refuses_a_prompt_that_the_base_model_would_ignore(tmp_path: Path) -> None:
