@@ -31,7 +31,7 @@ BUFFER_BYTES = 1 << 18  # holds a line with long reasoning
 # Summaries that Quorum and other tools write next to the samples. Reading a folder skips them.
 _SUMMARY = re.compile(
     r"(results_.*|(.*_)?metrics|avg_result|config|report|metadata|summary|checkpoint|state|dataset_info|dataset_dict)\.json|"
-    r"(run_config|stage)\.json|(per_problem|selections)\.jsonl"
+    r"(run_config|stage|comparison)\.json|(per_problem|selections)\.jsonl|curves\.csv"
 )
 _HEAD_BYTES = 8192  # of a file, which tell its format
 _DELIMITED, _ARROW = {".csv", ".tsv"}, {".arrow", ".feather"}
