@@ -15,10 +15,10 @@ import signal
 import sys
 import threading
 from collections.abc import Iterator, Sequence
-from types import FrameType
+from types import FrameType, ModuleType
 from typing import Any, NoReturn
 
-from quorum.commands.help import arrange
+from quorum.commands.help import arrange, subcommands
 from quorum.commands.released import RELEASED_OPTIONS
 from quorum.errors import MOST_COMPARED, InputError, NeedsOption, QuorumError, RowError, explanation, unknown
 from quorum.terminal import inert, inert_stdout
@@ -205,15 +205,14 @@ def _dispatch(arguments: list[str]) -> int:
     )
     parser.add_argument("--version", action=_Version, nargs=0, help="print the version and exit")
     subparsers = parser.add_subparsers(dest="command", metavar="COMMAND", prog="quorum", help=argparse.SUPPRESS)
-    for name, (module_name, text) in COMMANDS.items():
+    for name, (_, text) in COMMANDS.items():
         subparser = subparsers.add_parser(
             name,
             description=f"{text[0].upper()}{text[1:]}.",
             formatter_class=argparse.RawDescriptionHelpFormatter,
         )
         if name == command:
-            module = importlib.import_module(f"quorum.commands.{module_name}")
-            module.add_arguments(subparser)
+            module = add_command_arguments(subparser, name)
             arrange(subparser, name)
             if hasattr(module, "EXAMPLES"):
                 examples = "\n  ".join(["examples:", *module.EXAMPLES])
@@ -223,7 +222,33 @@ def _dispatch(arguments: list[str]) -> int:
     if command is None:
         parser.print_help()
         return 0
-    code: int = args.run(args)
+    return _run_protected(args)
+
+
+def add_command_arguments(parser: argparse.ArgumentParser, command: str) -> ModuleType:
+    """Add all arguments of a command, and return its module."""
+    module = importlib.import_module(f"quorum.commands.{COMMANDS[command][0]}")
+    module.add_arguments(parser)
+    _add_overwrite(parser)
+    return module
+
+
+def _add_overwrite(parser: argparse.ArgumentParser) -> None:
+    """Give `--overwrite` to every command with an output, and note the command's name for the records."""
+    parser.set_defaults(full_name=parser.prog.removeprefix("quorum "))
+    flags = parser._option_string_actions
+    if "--output" in flags and "--overwrite" not in flags:
+        parser.add_argument("--overwrite", action="store_true", help="replace files that this command did not write")
+    for subparser in subcommands(parser).values():
+        _add_overwrite(subparser)
+
+
+def _run_protected(args: argparse.Namespace) -> int:
+    from quorum.runs.outputs import protected
+
+    remedy = "Name another output, or replace it with --overwrite."
+    with protected(args.full_name, overwrite=getattr(args, "overwrite", False), remedy=remedy):
+        code: int = args.run(args)
     return code
 
 

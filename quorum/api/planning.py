@@ -46,6 +46,7 @@ from quorum.reranking.planning.serve_config import (
 )
 from quorum.reranking.report.caveats import caveats
 from quorum.reranking.strategies import DEFAULT_TOP_NS, PLANNED_KS
+from quorum.runs.outputs import protected
 from quorum.runs.shards import recorded_settings
 from quorum.samples.write import atomic_file, write_parts
 
@@ -69,14 +70,17 @@ class SamplePlan(PlanDocument):
         """The content of plan.json."""
         return json.dumps(self.as_dict(), ensure_ascii=False, indent=1, allow_nan=False) + "\n"
 
-    def save(self, folder: str | Path) -> list[str]:
+    def save(self, folder: str | Path, *, overwrite: bool = False) -> list[str]:
         """Write plan.json, plan.md and frontier.svg; for the chosen plan, serve.yaml and perhaps reranker.json.
+
+        Args:
+            overwrite: also replace files that no plan wrote, or that were edited since.
 
         Returns:
             The names of the files.
 
         Raises:
-            InputError: the folder cannot be written to.
+            InputError: the folder cannot be written to, or has such a file.
         """
         folder, chosen = Path(folder), self.chosen
         contents = {
@@ -86,13 +90,14 @@ class SamplePlan(PlanDocument):
         }
         if chosen is not None and can_run(chosen):
             contents[CONFIG] = serve_yaml(chosen, self.source)
-        if self.reranker is not None:
-            self.reranker.save(folder / RERANKER_FILE)
-        for name, content in contents.items():
-            with atomic_file(folder / name) as file:
-                write_parts([content], file)
-        if CONFIG not in contents:
-            (folder / CONFIG).unlink(missing_ok=True)  # of an earlier plan
+        with protected("plan", *(folder / name for name in NAMES), overwrite=overwrite):
+            if self.reranker is not None:
+                self.reranker.save(folder / RERANKER_FILE)
+            for name, content in contents.items():
+                with atomic_file(folder / name) as file:
+                    write_parts([content], file)
+            if CONFIG not in contents:
+                (folder / CONFIG).unlink(missing_ok=True)  # of an earlier plan
         return [*contents, *[RERANKER_FILE] * (self.reranker is not None)]
 
     def __repr__(self) -> str:

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from quorum.errors import InputError, place_of
 from quorum.reranking.display.numbers import counted
+from quorum.runs.outputs import protect
 from quorum.samples import ReadCounts
 from quorum.samples.detection.trial import UnclearFile
 from quorum.samples.formats.sources import STDIN, data_files
@@ -17,6 +18,7 @@ from quorum.terminal import inert, say
 
 STDIN_FILE = Path("/dev/stdin")
 OUTPUT_HELP = f"file, whose name decides the format: {NAMES}"
+OVERWRITE_HELP = "start over instead of resuming, and replace a file that this command did not write"
 
 
 def output_file(name: str) -> Path | None:
@@ -45,15 +47,17 @@ def check_file(path: Path) -> None:
         check_folder(path.absolute().parent)
 
 
-def check_not_read(paths: Sequence[Path | None], *outputs: Path | None) -> None:
-    """Check that no output overwrites an input, even under another name. A pipe or a device may be both.
+def check_outputs(paths: Sequence[Path | None], *outputs: Path | None) -> None:
+    """Check that no output replaces an input, even under another name, or a file of the user; see `protected`.
+
+    Every command calls this before its work. A pipe or a device may be both input and output.
 
     Args:
         paths: files, folders, or `-` for standard input, which may come from a file. None is skipped.
-        outputs: files; None is standard output.
+        outputs: files, or folders of files; None and `-` are standard output.
 
     Raises:
-        InputError: an output is also an input, or an input does not exist.
+        InputError: an output is also an input or the user's file, or an input does not exist.
     """
     written = [output for output in outputs if output is not None and output.is_file()]
     inputs = [path for path in paths if path is not None]
@@ -62,6 +66,10 @@ def check_not_read(paths: Sequence[Path | None], *outputs: Path | None) -> None:
         for output in written:
             if source.exists() and output.samefile(source):
                 raise InputError(f"{output} is both input and output. Name another output with -o.")
+    protect(*(output for output in outputs if output is not None and output != STDIN))
+
+
+check_not_read = check_outputs
 
 
 def choose_reading(error: InputError, arguments: Sequence[str]) -> list[str]:

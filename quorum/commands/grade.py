@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, print_counts
+from quorum.commands.files import OUTPUT_HELP, OVERWRITE_HELP, check_file, check_outputs, print_counts
 from quorum.commands.options import (
     add_grade_arguments,
     add_judge_argument,
@@ -52,9 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="S",
         help=f"with --tests: processor time for each program (default: {SECONDS})",
     )
-    programs.add_argument(
-        "--overwrite", action="store_true", help="with --tests: start over (default: resume an interrupted run)"
-    )
+    parser.add_argument("--overwrite", action="store_true", help=OVERWRITE_HELP)
     add_grade_arguments(parser)
     add_judge_argument(parser)
 
@@ -62,7 +60,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> int:
     if args.tests is not None:
         return grade_programs(args)
-    check_not_read([*args.files, args.references], args.output)
+    check_outputs([*args.files, args.references], args.output)
     counts, grades = ReadCounts(), Counter[str]()
     write_rows(_counted(read_graded(args, counts), grades), args.output)
     print_counts(counts)
@@ -123,7 +121,7 @@ def grade_programs(args: argparse.Namespace) -> int:
         raise InputError("--tests needs an output file, so that an interrupted run can resume. Add -o FILE.")
     check_file(args.output)
     files, counts = sample_files(args.files), ReadCounts()
-    check_not_read([*files, *args.tests], args.output)
+    check_outputs([*files, *args.tests], args.output)
     rows = list(read_rows(files, options=read_options(args), counts=counts, one_step=True))
     programs = _programs(rows, {problem.id: problem for problem in read_problems(args.tests)})
     progress = Progress(len(programs), "programs", doing="testing", quiet=args.quiet)

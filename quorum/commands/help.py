@@ -40,11 +40,10 @@ COMMON = {
 
 def arrange(parser: argparse.ArgumentParser, command: str) -> None:
     """Shorten the help of a command and of its subcommands. Every option works as before."""
-    for action in parser._actions:
-        if isinstance(action, argparse._SubParsersAction):
-            for name, subparser in action.choices.items():
-                arrange(subparser, f"{command} {name}")
-            return
+    if subparsers := subcommands(parser):
+        for name, subparser in subparsers.items():
+            arrange(subparser, f"{command} {name}")
+        return
     options = [action for action in parser._actions if _is_documented_option(action)]
     parser._action_groups = [parser._positionals]
     if command in COMMON:
@@ -58,6 +57,14 @@ def arrange(parser: argparse.ArgumentParser, command: str) -> None:
     usage = parser._get_formatter()
     usage.add_usage(None, needed, [], "")
     parser.usage = f"{usage.format_help().strip().replace('%', '%%')} [options]"
+
+
+def subcommands(parser: argparse.ArgumentParser) -> dict[str, argparse.ArgumentParser]:
+    """The parsers of a command's subcommands, by name."""
+    for action in parser._actions:
+        if isinstance(action, argparse._SubParsersAction):
+            return dict(action.choices)
+    return {}
 
 
 def reword(parser: argparse.ArgumentParser, flag: str, text: str) -> None:

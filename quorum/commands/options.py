@@ -13,6 +13,7 @@ from pydantic import NonNegativeInt, PositiveInt
 
 from quorum.answers.policy import Policy
 from quorum.api.sample_data import SampleOptions, with_options
+from quorum.commands.files import OVERWRITE_HELP
 from quorum.errors import InputError
 from quorum.reranking.display import names as naming
 from quorum.reranking.options import SelectorOptions
@@ -284,7 +285,7 @@ def add_bulk_arguments(parser: argparse.ArgumentParser) -> None:
     add_backend_argument(group)
     group.add_argument("--num-chunks", type=positive, metavar="C", help="split the job into C chunks, and do only one")
     group.add_argument("--chunk-id", type=seed, metavar="I", help="the chunk to do, from 0; it gets its own file")
-    parser.add_argument("--overwrite", action="store_true", help="start over (default: resume an interrupted run)")
+    parser.add_argument("--overwrite", action="store_true", help=OVERWRITE_HELP)
 
 
 def add_backend_argument(parser: "argparse.ArgumentParser | argparse._ArgumentGroup") -> None:

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 from quorum.api.sample_data import sample_files
-from quorum.commands.files import check_folder, check_not_read
+from quorum.commands.files import check_folder, check_outputs
 from quorum.commands.options import (
     add_estimate_arguments,
     add_grade_arguments,
@@ -89,7 +89,7 @@ def run(args: argparse.Namespace) -> int:
         check_folder(args.output)
     files = sample_files(args.files)
     if args.output is not None:
-        check_not_read([*files, args.references], *(args.output / name for name in NAMES))
+        check_outputs([*files, args.references], *(args.output / name for name in NAMES))
     found = plan(
         files,
         target=args.target,

@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
 from quorum.api.sample_data import file_facts, read_warnings, sample_files
-from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, output_file
+from quorum.commands.files import OUTPUT_HELP, OVERWRITE_HELP, check_file, check_outputs, output_file
 from quorum.commands.help import reword
 from quorum.commands.options import (
     add_backend_argument,
@@ -65,14 +65,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_grade_arguments(parser)
     reword(parser, "--workers", "number of processes (default: one per core, or only this one if a model scores)")
     add_backend_argument(parser)
-    parser.add_argument("--overwrite", action="store_true", help="start over instead of resuming an interrupted run")
+    parser.add_argument("--overwrite", action="store_true", help=OVERWRITE_HELP)
 
 
 def run(args: argparse.Namespace) -> int:
     if args.output is not None:
         check_file(args.output)
     files = sample_files(args.files)
-    check_not_read([*files, args.references], args.output)
+    check_outputs([*files, args.references], args.output)
     start = time.monotonic()
     if args.output is not None and not is_stream(args.output):
         summary = _choose(args, files, args.output)

@@ -9,7 +9,7 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorum.commands.files import OUTPUT_HELP, check_not_read, print_counts
+from quorum.commands.files import OUTPUT_HELP, check_outputs, print_counts
 from quorum.commands.model_options import ASKING_HELP, MODEL_HELP, add_device_argument
 from quorum.commands.options import (
     add_bulk_arguments,
@@ -75,7 +75,7 @@ def run(args: argparse.Namespace) -> int:
     check_option("--precision", args.precision, args.evaluator)
     files, part, counts = sample_files(args.files), chunk(args), ReadCounts()
     output = chunk_output(args.output, part)
-    check_not_read(files, output)
+    check_outputs(files, output)
     settings = {
         "model_files": model_digest(args.evaluator, "evaluator"),
         "precision": scoring_precision(args.evaluator, args.precision, device=args.device, output=output),

@@ -3,6 +3,7 @@
 While `rows.jsonl` is incomplete, the folder `rows.jsonl.part` holds
 
 - `manifest.json`: all settings that affect the rows,
+- `.replaces`: the hash of the file that had the output's name when the run began,
 - one shard per finished batch,
 - one journal per batch that has begun, with the rows that are finished so far,
 - unfinished files, the output itself included, so that a crash leaves nothing outside this folder.
@@ -20,14 +21,15 @@ from types import TracebackType
 from typing import Any, BinaryIO, Self
 
 from quorum.errors import InputError
+from quorum.runs.outputs import SETTINGS, check_replaceable, file_hash, has_record
 from quorum.runs.resuming import COMMAND, LOCK, changed_options, json_hash, locked, read_record, write_record
 from quorum.samples.formats.sources import STDIN, kind_of
 from quorum.samples.output import JSON_LINES, check_output_name, write_table
 from quorum.samples.rows import Row
 from quorum.samples.write import atomic_file, is_stream, naming, remove_folder, remove_unfinished
 
-SHARDS, SETTINGS = ".part", ".settings"  # after the name of an output
-MANIFEST = "manifest.json"
+SHARDS = ".part"  # after the name of an output
+MANIFEST, REPLACES = "manifest.json", ".replaces"
 _NAME_DIGITS = 20
 _REMEDY = "Use the old settings, another -o, or --overwrite to start again."
 
@@ -226,20 +228,37 @@ class ShardedFile:
         if manifest.exists() and self._has_begun() and not self._overwrite:
             recorded = self._check_settings(manifest)
             self.shards = Shards(self._folder, json_hash(recorded))  # an older version may have recorded fewer settings
+            check_replaceable(self._output, released=self._replaced_hash())
             remove_unfinished(self._folder)
             return
         if self._keeps_settings and self._output.exists() and not self._overwrite:
             # A run with --overwrite was killed before it did anything, so the old output is still valid.
             self._check_settings(self._settings_file)
             self._remove_shards()
+            if has_record(self._output):
+                check_replaceable(self._output)
             self.is_complete = True
             return
+        try:
+            check_replaceable(self._output)
+        except InputError:
+            if not self._has_begun():
+                self._remove_shards()
+            raise
         for path in self._folder.iterdir():
             if path.is_dir():
                 shutil.rmtree(path)
             elif path.name != LOCK:
                 path.unlink()
+        (self._folder / REPLACES).write_text(file_hash(self._output) or "")
         write_record(manifest, self._settings, unfinished=self._folder)
+
+    def _replaced_hash(self) -> str | None:
+        """The file that the interrupted run was going to replace. Runs of earlier releases did not note it."""
+        try:
+            return (self._folder / REPLACES).read_text()
+        except FileNotFoundError:
+            return None if has_record(self._output) else file_hash(self._output)
 
     def _check_settings(self, path: Path) -> dict[str, Any]:
         """The settings that the existing shards or output were made with.

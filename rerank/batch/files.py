@@ -20,8 +20,9 @@ from quorum.reranking.batch.rows import (
     validate_options,
 )
 from quorum.runs.batches import Backend
+from quorum.runs.outputs import SETTINGS
 from quorum.runs.resuming import json_hash, locked, read_record, write_record
-from quorum.runs.shards import MANIFEST, SETTINGS, ShardedFile, Shards
+from quorum.runs.shards import MANIFEST, ShardedFile, Shards
 from quorum.samples import ReadCounts, ReadOptions
 from quorum.samples.buckets import Buckets, Placed, merged, read_bucket, read_first, spread_rows
 from quorum.samples.output import write_table

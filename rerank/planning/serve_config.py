@@ -18,7 +18,7 @@ from quorum.runs.resuming import COMMAND
 
 RERANKER_FILE = "reranker.json"
 MAX_SAMPLES = 256  # per request to the server
-# Without these, the server would silently use the embedded models
+# Without these, the server would silently use the default models
 UNKNOWN_GENERATOR, UNKNOWN_EVALUATOR = "./name-your-generator-here", "./name-your-evaluator-here"
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from pydantic import BaseModel
 
 import quorum
-from quorum.cli import COMMANDS
+from quorum.cli import COMMANDS, add_command_arguments
 from quorum.commands.train import TRAINERS
 from quorum.samples import Row
 from quorum.server.app import create_app
@@ -48,8 +48,8 @@ def python_names():
 
 def surface():
     yield from python_names()
-    for name, (module, _) in COMMANDS.items():
-        import_module(f"quorum.commands.{module}").add_arguments(parser := argparse.ArgumentParser())
+    for name in COMMANDS:
+        add_command_arguments(parser := argparse.ArgumentParser(), name)
         yield from flags(f"quorum {name}", parser)
     for name, (package, recipe, *_) in TRAINERS.items():
         yield from settings(f"recipe {name}", getattr(import_module(f"{package}.recipe"), recipe))
