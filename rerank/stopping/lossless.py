@@ -84,6 +84,9 @@ class Tally:
     Args:
         scored: whether an evaluator may score them.
         order: breaks ties.
+
+    Attributes:
+        missing: samples below `next_sample` that are still to come.
     """
 
     def __init__(self, *, scored: bool, order: Order = by_index) -> None:
@@ -92,6 +95,7 @@ class Tally:
         self.standings: dict[int, Standing] = {}
         self.num_samples = 0
         self.next_sample = 0
+        self.missing: list[int] = []
 
     def add(self, sample: int, label: int | None, score: float | None, *, pending: bool = False) -> None:
         """Count a sample.
@@ -138,7 +142,8 @@ class Tally:
 
     def rivals(self, label: int, remaining: int) -> Iterator[Standing]:
         """The other clusters and, if samples remain, a new cluster that may still appear."""
-        coming = min(map(self._order, range(self.next_sample, self.next_sample + remaining)), default=math.inf)
+        later = range(self.next_sample, self.next_sample + remaining - len(self.missing))
+        coming = min(map(self._order, [*self.missing, *later]), default=math.inf)
         yield from (replace(standing, coming=coming) for other, standing in self.standings.items() if other != label)
         if remaining:
             yield Standing(coming, coming=coming)
@@ -163,7 +168,7 @@ def is_decided(tally: Tally, strategy: Strategy, *, remaining: int, k: int, top_
     if not remaining and not tally.num_pending:
         return True
     if strategy.among == "first":
-        return tally.num_samples > 0
+        return tally.num_samples > 0 and not tally.missing
     if strategy.among == "best" and strategy.rank_by != "max":  # the best score of all is among the n best
         return _is_decided_among_best(tally, strategy, remaining, top_n)
     leader = tally.leader(strategy, among=tally.largest()[:k] if strategy.among == "largest" else None)

@@ -1,5 +1,6 @@
 """Follow the samples of one problem as they arrive, and say when a stopping rule is met."""
 
+from collections.abc import Mapping
 from copy import deepcopy
 from math import ceil
 from typing import Literal, Protocol
@@ -88,6 +89,25 @@ class StoppingMonitor:
             return "decided"
         leader = self._rows[tally.leader(self.strategy)]
         return "settled" if self._criterion.is_settled(np.array([leader]))[0] else None
+
+    def may_be_decided_with(self, num_ahead: int) -> bool:
+        """Whether `is_decided_with` is worth the scores of that many samples: a vote needs half of the budget."""
+        return self._ends_when_decided and 2 * (self._tally.num_samples + num_ahead) >= self._budget
+
+    def is_decided_with(self, labels: Mapping[int, int | None], scores: Mapping[int, float | None]) -> bool:
+        """Whether samples that have overtaken an earlier one decide the answer, whatever the missing ones will say.
+
+        Unlike the statistical rules, this holds in any order. The samples are not added.
+
+        Args:
+            labels, scores: of those samples, by their index. A score that is not there is still to come.
+        """
+        tally = deepcopy(self._tally)
+        tally.missing = [sample for sample in range(tally.next_sample, max(labels)) if sample not in labels]
+        for sample, label in sorted(labels.items()):
+            tally.add(sample, label, scores.get(sample), pending=tally.scored and sample not in scores)
+        remaining = self._budget - tally.num_samples
+        return is_decided(tally, self.strategy, remaining=remaining, k=self._k, top_n=self._top_n)
 
     def num_until_stop(self) -> int:
         """The number of samples in the next round, for a sampler that cannot cancel.

@@ -37,7 +37,7 @@ class StopRule:
         is_guaranteed: it also stops when the remaining samples cannot change the answer.
         is_exact: the answer is always that of all samples.
         needs_vote: it follows the cluster with most votes or the largest sum; see `settling_strategies`.
-        counts_in_order: samples count in their own order, and not in the order in which they finish.
+        counts_in_order: samples count in their own order, unless later ones decide the answer without the missing ones.
     """
 
     example: ClassVar[str]

@@ -118,4 +118,4 @@ def test_openapi_and_the_page_list_it(own_server: ScriptedServer) -> None:
         schemas = client.get("/openapi.json").json()["components"]["schemas"]
         for model in ("SolveRequest", "RerankRequest", "ChatRequest"):
             assert "w.square" in schemas[model]["properties"]["strategy"]["anyOf"][0]["enum"]
-        assert "<option>w.square</option>" in client.get("/").text
+        assert '<option value="w.square">' in client.get("/").text

@@ -74,6 +74,24 @@ def test_no_possible_ending_changes_a_decided_answer(name: str, votes: list[Vote
             assert all(selected(name, [*votes, *rest], order=order) == now for rest in endings)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("name", NAMES)
+@given(votes=VOTES, gaps=st.sets(st.integers(0, 11), min_size=1, max_size=2), order=ORDERS)
+@settings(max_examples=25)
+def test_no_overtaken_sample_changes_a_decided_answer(
+    name: str, votes: list[Vote], gaps: set[int], order: Order
+) -> None:
+    budget = len(votes) + len(gaps)
+    missing = sorted({gap % budget for gap in gaps})
+    arrived = dict(zip((i for i in range(budget) if i not in missing), votes, strict=False))
+    missing = [i for i in range(budget) if i not in arrived]
+    monitor = parse_rule("lossless").start(strategy=name, budget=budget, scored=True, order=order, k=2, top_n=3)
+    labels, scores = ({i: vote[part] for i, vote in arrived.items()} for part in (0, 1))
+    if monitor.is_decided_with(labels, scores):
+        endings = (arrived | dict(zip(missing, rest, strict=True)) for rest in product(EXTREMES, repeat=len(missing)))
+        assert len({selected(name, [ending[i] for i in range(budget)], order=order) for ending in endings}) == 1
+
+
 @given(labels=st.lists(LABELS, min_size=1, max_size=10), remaining=st.integers(1, 8), order=ORDERS)
 @settings(max_examples=150)
 def test_a_vote_is_decided_as_early_as_possible(labels: list[int | None], remaining: int, order: Order) -> None:
