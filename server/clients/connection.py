@@ -2,9 +2,9 @@
 
 import asyncio
 import json
-from collections.abc import AsyncGenerator, Awaitable, Mapping
+from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import aclosing
-from typing import Any, TypeVar, cast
+from typing import Any, NamedTuple, TypeVar, cast
 
 from starlette.requests import ClientDisconnect
 from starlette.responses import Response
@@ -12,7 +12,7 @@ from starlette.types import Receive, Scope, Send
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
 
 MAX_HEADER_BYTES = 32 * 1024  # request line and headers, of every request
-MAX_IGNORED_BYTES = 64 * 2**20  # of a body that arrives after its response; then the connection is closed
+LINGER_S = 30.0  # for the rest of a body to arrive after its response; nginx waits as long
 HEADER_TIMEOUT_S = 10.0
 WRITE_TIMEOUT_S = 30.0  # for the client to read anything once the buffer is full
 MAX_PIPELINED = 16
@@ -42,6 +42,10 @@ class JoinedWrites:
             self._held = data
             self._loop.call_soon(self._flush)
 
+    def write_eof(self) -> None:
+        self._flush()
+        self._transport.write_eof()
+
     def close(self) -> None:
         self._flush()
         self._transport.close()
@@ -52,14 +56,27 @@ class JoinedWrites:
         self._held = b""
 
 
+class ResponseTransport(NamedTuple):
+    """What a response can do with its connection."""
+
+    write: Callable[[bytes], None]
+    is_closing: Callable[[], bool]
+    close: Callable[[], None]
+
+
 class BoundedProtocol(HttpToolsProtocol):
-    """Uvicorn's HTTP protocol, which closes connections that exceed the limits."""
+    """Uvicorn's HTTP protocol, which closes connections that exceed the limits.
+
+    A request may be refused before its body has arrived. The rest is then read and ignored: most clients send all of it
+    before they read, and would see a reset connection instead of the response.
+    """
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self._arrived_bytes = 0  # of headers that are not complete
         self._header_bytes = 0  # of those that are complete
-        self._ignored_bytes = 0
+        self._in_body = self._closes_after_body = False
+        self._linger_timer: asyncio.TimerHandle | None = None
         self._responded = -BACK_S  # when the last response was complete
         self._in_headers = True
         self._header_timer: asyncio.TimerHandle | None = None
@@ -70,7 +87,7 @@ class BoundedProtocol(HttpToolsProtocol):
         self._header_timer = self.loop.call_later(HEADER_TIMEOUT_S, self._abort)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        for timer in (self._header_timer, self._write_timer):
+        for timer in (self._header_timer, self._write_timer, self._linger_timer):
             if timer is not None:
                 timer.cancel()
         super().connection_lost(exc)
@@ -89,7 +106,7 @@ class BoundedProtocol(HttpToolsProtocol):
     def on_message_begin(self) -> None:
         super().on_message_begin()
         cast(dict[str, Any], self.scope)["is_back"] = self.loop.time() < self._responded + BACK_S
-        self._in_headers, self._header_bytes, self._ignored_bytes = True, 0, 0
+        self._in_headers, self._header_bytes = True, 0
         if self._header_timer is None:
             self._header_timer = self.loop.call_later(HEADER_TIMEOUT_S, self._abort)
 
@@ -102,16 +119,34 @@ class BoundedProtocol(HttpToolsProtocol):
         if self._header_bytes > MAX_HEADER_BYTES:  # they arrived together with the end of the previous request
             raise HeadersTooLarge
         super().on_headers_complete()
+        self._in_body = True
+        own = ResponseTransport(self.transport.write, self.transport.is_closing, self._close_after_body)
+        self.cycle.transport = cast(asyncio.Transport, own)
 
-    def on_body(self, body: bytes) -> None:
-        if self.cycle.response_complete:
-            self._ignored_bytes += len(body)
-            if self._ignored_bytes > MAX_IGNORED_BYTES:
-                self._abort()
-        super().on_body(body)
+    def on_message_complete(self) -> None:
+        self._in_body = False
+        if self._linger_timer is not None:
+            self._linger_timer.cancel()
+            self._linger_timer = None
+        if self._closes_after_body:
+            self.transport.close()
+        super().on_message_complete()
+
+    def _close_after_body(self) -> None:
+        if self._is_refused_early and not self.transport.is_closing():
+            self._closes_after_body = True
+            self.transport.write_eof()
+        else:
+            self.transport.close()
+
+    @property
+    def _is_refused_early(self) -> bool:
+        return self._in_body and self.cycle.response_complete
 
     def on_response_complete(self) -> None:
         self._responded = self.loop.time()
+        if self._is_refused_early:
+            self._linger_timer = self.loop.call_later(LINGER_S, self._abort)
         super().on_response_complete()
 
     def send_400_response(self, msg: str) -> None:

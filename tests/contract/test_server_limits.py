@@ -3,6 +3,8 @@
 import json
 import socket
 from collections.abc import Iterator
+from contextlib import closing
+from http.client import HTTPConnection
 from typing import Any
 
 import httpx2 as httpx
@@ -82,3 +84,12 @@ def test_a_client_that_sends_its_whole_body_first_sees_that_it_is_too_large(serv
         with socket.create_connection(("127.0.0.1", server.port), timeout=HANGS_S) as connection:
             connection.sendall(head + length + body)
             assert connection.recv(65536).startswith(b"HTTP/1.1 413 ")
+
+
+@pytest.mark.parametrize("connection", ["keep-alive", "close"])
+@pytest.mark.parametrize(("content_type", "status"), [("application/json", 413), ("text/plain", 415)])
+def test_a_huge_body_gets_its_response(server: ScriptedServer, connection: str, content_type: str, status: int) -> None:
+    headers = {"content-type": content_type, "connection": connection, "content-length": str(200 * 2**20)}
+    with closing(HTTPConnection("127.0.0.1", server.port, timeout=HANGS_S)) as client:
+        client.request("POST", "/v1/rerank", [b" " * 2**20] * 200, headers)
+        assert json.load(client.getresponse())["status"] == status
