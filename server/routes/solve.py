@@ -221,7 +221,7 @@ class QuestionRun:
         if all(fields["finish_reason"] == "error" for fields in samples) or self.settings["max_risk"] is not None:
             if self.service.worker.is_ending:
                 raise ShuttingDown
-            raise TimeLimit(f"There was no answer within {self._limit_s:g} seconds. {REMEDY}")
+            raise job.time_limit(f"There was no answer within {self._limit_s:g} seconds.", remedy=REMEDY)
         is_ending = self.service.worker.is_ending
         limit = "before the server shut down." if is_ending else f"within {self._limit_s:g} seconds. {REMEDY}"
         self.service.worker.hurry(job, limit)

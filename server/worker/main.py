@@ -180,6 +180,7 @@ class Worker:
                 job.stop(message.get("limit"))
             return
         job = self._jobs[number] = Job()
+        job.caller.on_refusal = lambda status: self._send(number, "delayed", {"status": status})
         self._threads.submit(self._run, number, message, job)
 
     def _run(self, number: int, message: dict[str, Any], job: Job) -> None:

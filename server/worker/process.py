@@ -20,6 +20,7 @@ from pydantic_core import to_json
 from starlette.exceptions import HTTPException
 
 from quorum.errors import InputError, QuorumError
+from quorum.models.caller import refusal
 from quorum.models.protocols import MAX_TOKENS
 from quorum.server.errors import retry_later
 from quorum.server.metrics import ServerMetrics
@@ -43,7 +44,21 @@ WITHHELD = "The message is withheld, because it may quote a request with `store:
 PROCESS_NAME = "quorum worker"
 _LOG = logging.getLogger("quorum.engine")  # logs and metrics keep their released word for a worker
 
-Events = asyncio.Queue[Event]  # of one job; the last is one of LAST_EVENTS, `lost` or `shutdown`
+
+class Events(asyncio.Queue[Event]):
+    """The events of one job. The last is one of LAST_EVENTS, `lost` or `shutdown`.
+
+    Attributes:
+        delayed_by: the status with which a model server has put the job off, such as 429.
+    """
+
+    delayed_by: int | None = None
+
+    def time_limit(self, detail: str = "The request timed out.", *, remedy: str = "") -> "TimeLimit":
+        """The error for a job that is late. `remedy` is for one that was only slow."""
+        if self.delayed_by is None:
+            return TimeLimit(f"{detail} {remedy}".strip())
+        return TimeLimit(f"{detail} {refusal(self.delayed_by).capitalize()}. Try again later.")
 
 
 class WorkerProcess:
@@ -166,7 +181,9 @@ class WorkerProcess:
         if is_private and event in ("failed", "unavailable", *LOGGED_EVENTS):
             fields["error"] = WITHHELD
         if number is not None:
-            if number in self._jobs:
+            if number in self._jobs and event == "delayed":
+                self._jobs[number].delayed_by = fields["status"]
+            elif number in self._jobs:
                 self._jobs[number].put_nowait((event, fields))
                 if event == "unavailable":
                     _LOG.error("model server unavailable", extra={"fields": fields})
@@ -210,7 +227,7 @@ def _forkserver(preload: Sequence[str]) -> ForkServerContext:
 class TimeLimit(HTTPException):
     """The deadline of a request has passed."""
 
-    def __init__(self, detail: str = "The request timed out.") -> None:
+    def __init__(self, detail: str) -> None:
         super().__init__(504, detail)
 
 
@@ -249,7 +266,7 @@ async def next_event(events: Events, deadline: float, *, wait_s: float | None = 
     except TimeoutError as error:
         if time.monotonic() < deadline:
             return None
-        raise TimeLimit from error
+        raise events.time_limit() from error
     if event == "refused":
         raise HTTPException(422, fields["detail"])
     if event == "failed":
