@@ -129,7 +129,6 @@ def _train(run: EvaluatorRun) -> None:
     """The training loop."""
     recipe, session, validation = run.recipe, run.session, run.recipe.validation
     state = load_checkpoint(session)
-    run = _as_started(run, state)
     num_steps = run.num_warmup_steps + run.main.num_steps
     preflight(session, state, num_steps=num_steps, trial=partial(_try_validation, run))
     with TrainingLog(session.folder, session.process, first_step=state.step, num_steps=num_steps) as log:
@@ -178,22 +177,6 @@ def _take_step(
     """Update the weights once; return the loss and the gradient norm."""
     seed_step(seed=run.recipe.seed, step=step, rank=run.session.process.rank)
     return phase.take_step(problems, lr=lr)
-
-
-def _as_started(run: EvaluatorRun, state: TrainingState) -> EvaluatorRun:
-    """The run with the steps that its checkpoint was trained on.
-
-    Earlier versions filled steps with unused candidates too. The number of tokens so far tells such runs apart.
-    """
-
-    def matches(phase: Phase) -> bool:
-        steps = steps_between(phase.plan.epoch, 0, state.step)
-        return sum(phase.num_tokens(problems) for _, problems in steps) == state.num_tokens
-
-    if run.warmup is not None or matches(run.main):
-        return run
-    earlier = run.planner.verdict(run.data.groups, keep_unused=True)
-    return replace(run, main=earlier) if matches(earlier) else run
 
 
 def _validate(run: EvaluatorRun, state: TrainingState, log: TrainingLog) -> TrainingState:

@@ -49,12 +49,10 @@ class Questions:
     Attributes:
         requests: may be empty.
         scores: turns the verdicts, in the order of the requests, into a score for each solution.
-        has_failed: a request failed while these were prepared.
     """
 
     requests: Sequence[Request]
     scores: Callable[[Sequence[Verdicts]], list[float | None]]
-    has_failed: bool = False
 
 
 def request_failed(completion: Completion) -> bool:
@@ -128,7 +126,7 @@ class ReplyEvaluator(BaseEvaluator):
         Yields (index of the problem, scores) as soon as all replies about it have arrived.
         """
         bare = [(problem, list(map(bare_solution, solutions))) for problem, solutions in problems]
-        return self._answered(self._questions(bare))
+        return self._answered([self.ask(problem, solutions) for problem, solutions in bare])
 
     def _answered(self, asked: Sequence[Questions]) -> Iterator[tuple[int, list[float | None]]]:
         places = [(number, place) for number, questions in enumerate(asked) for place in range(len(questions.requests))]
@@ -137,7 +135,7 @@ class ReplyEvaluator(BaseEvaluator):
             [[None] * len(request.seeds) for request in questions.requests] for questions in asked
         ]
         num_missing = [sum(map(len, found)) for found in verdicts]
-        failed = [questions.has_failed for questions in asked]
+        failed = [False] * len(asked)
 
         def scores(number: int) -> list[float | None]:
             return [math.nan if s is None and failed[number] else s for s in asked[number].scores(verdicts[number])]
@@ -150,9 +148,6 @@ class ReplyEvaluator(BaseEvaluator):
             num_missing[number] -= 1
             if not num_missing[number]:
                 yield number, scores(number)
-
-    def _questions(self, problems: Sequence[tuple[str, Sequence[str]]]) -> list[Questions]:
-        return [self.ask(problem, solutions) for problem, solutions in problems]
 
     def _read(self, completion: Completion) -> float | None:
         found = verdict_prob(completion, self.words) if completion.finish_reason == "stop" else None

@@ -39,7 +39,7 @@ def add_layers(model: Any, num_layers: int, *, labels: tuple[int, int], seed: in
 
     Args:
         labels: the tokens that tell "correct" from "incorrect".
-        resumes: the run has a checkpoint. Earlier versions began runs whose new layers could not be initialized.
+        resumes: the run has a checkpoint, whose weights replace the new layers' initial ones.
 
     Raises:
         InputError: the architecture is not supported.

@@ -102,17 +102,14 @@ class Planner:
             skipped=base.base_model.layers[-1:] if recipe.added_layers > 1 else (),
         )
 
-    def verdict(self, groups: Sequence[CandidateGroup], *, keep_unused: bool = False) -> Phase:
+    def verdict(self, groups: Sequence[CandidateGroup]) -> Phase:
         """The training with the recipe's loss terms.
-
-        Args:
-            keep_unused: see `make_item`.
 
         Raises:
             InputError: a candidate is too long, or all are.
         """
         recipe = self._recipe
-        item_of = partial(make_item, verdict=self._verdict, recipe=recipe, keep_unused=keep_unused)
+        item_of = partial(make_item, verdict=self._verdict, recipe=recipe)
         laid_out = list(zip(groups, self._layouts(item_of, groups, recipe.loss), strict=True))
         num_too_long = 0
         for i, (group, layout) in enumerate(laid_out):

@@ -5,8 +5,8 @@ import re
 
 from quorum.errors import InputError
 
-VERDICTS, COMPARE, CLAIMS, PROGRAMS = "verdicts:", "compare:", "claims:", "programs:"
-ASKING = (VERDICTS, COMPARE, CLAIMS, PROGRAMS)  # start the names of evaluators that ask a generator in writing
+VERDICTS, COMPARE, PROGRAMS = "verdicts:", "compare:", "programs:"
+ASKING = (VERDICTS, COMPARE, PROGRAMS)  # start the names of evaluators that ask a generator in writing
 AND = " + "  # between the names of several models
 OLLAMA_PORT = 11434
 _CONNECTIONS = re.compile(r"#connections=([^#]*)")

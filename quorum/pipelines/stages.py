@@ -281,9 +281,9 @@ def start_pipeline(recipe: BaseModel, folder: Path) -> Path:
     return stages
 
 
-# The settings of each section that have always decided the names of stages' folders. Never add to this table: a later
-# setting counts only if it differs from its default, so that stages of released versions are found again.
-RELEASED = {
+# The settings that are part of a stage's name even at their defaults; others count only if they differ. This is the
+# format of stored runs, so never change it: an interrupted stage may have no other record than the name of its folder.
+ALWAYS_HASHED = {
     "BackTranslationSection": "agreement max_tokens num_samples per_problem solutions temperature writer",
     "EvaluatorDataSection": "limit max_candidates pairs paths references",
     "EvaluatorRecipe": "batch data demonstration disjoint_from length lora loss model optimizer run seed validation",
@@ -313,11 +313,11 @@ RELEASED = {
 
 def stage_settings(section: BaseModel, *, exclude: Collection[str] = ()) -> dict[str, Any]:
     """The settings of a recipe's section for a stage, by the names that recipes use; paths stay paths."""
-    released = RELEASED.get(type(section).__name__, "").split()
+    hashed = ALWAYS_HASHED.get(type(section).__name__, "").split()
     return {
         field.alias or name: _plain(value)
         for name, field in type(section).model_fields.items()
-        if name not in exclude and ((value := getattr(section, name)) != field.get_default() or name in released)
+        if name not in exclude and ((value := getattr(section, name)) != field.get_default() or name in hashed)
     }
 
 

@@ -55,7 +55,7 @@ class DeepSpeedEngine:
         self._engine.save_checkpoint(str(folder), tag=TAG, exclude_frozen_parameters=True)
 
     def load(self, folder: Path) -> None:
-        # Version 0.1 ran stage 0 in bf16 as it is, and its optimizer state does not fit stage 1.
+        # The optimizer state of a checkpoint from stage 0 does not fit stage 1.
         only_weights = self._engine.zero_optimization_stage() > 0 and not any(folder.glob(f"{TAG}/*optim_states.pt"))
         if only_weights:
             self._process.say("warning: the checkpoint has no state for ZeRO stage 1, so the optimizer starts anew.")

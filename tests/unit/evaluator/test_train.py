@@ -3,7 +3,6 @@
 import json
 import re
 from collections.abc import Callable
-from functools import partialmethod
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +18,6 @@ from quorum.evaluator.recipe import EvaluatorRecipe
 from quorum.evaluator.scoring import Scorer
 from quorum.evaluator.train import aurocs, problem_scores, train
 from quorum.evaluator.training.data import load_training_data
-from quorum.evaluator.training.phases import Planner
 from quorum.models.model_folder import ModelCard, check_kind, read_card, write_card
 from quorum.samples import Row, read_rows, write_rows
 from quorum.training.run_folder import RunFolder, TrainingState
@@ -132,22 +130,6 @@ def test_an_interrupted_run_resumes_with_the_same_bytes(
     for name in ("model.safetensors", "quorum.json", "config.json", "tokenizer.json"):
         assert (cut / name).read_bytes() == (whole / name).read_bytes()
     assert losses(tmp_path / "cut") == losses(tmp_path / "whole")
-
-
-@pytest.mark.slow
-def test_a_run_that_began_with_unused_candidates_keeps_its_steps(
-    make: Make, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    data = {"paths": [str(tmp_path / "samples.jsonl")], "pairs": 1}
-    recipe = make(loss={"margin": 1.0}, data=data, validation=None, run={"epochs": 1, "checkpoint_every": 1})
-    with monkeypatch.context() as earlier:
-        earlier.setattr(Planner, "verdict", partialmethod(Planner.verdict, keep_unused=True))
-        whole = train(recipe, tmp_path / "whole")
-        interrupt(earlier, after=(1,))
-        with pytest.raises(KeyboardInterrupt):
-            train(recipe, tmp_path / "cut")
-    weights = [(model / "model.safetensors").read_bytes() for model in (whole, train(recipe, tmp_path / "cut"))]
-    assert weights[0] == weights[1] != (train(recipe, tmp_path / "new") / "model.safetensors").read_bytes()
 
 
 @pytest.mark.slow

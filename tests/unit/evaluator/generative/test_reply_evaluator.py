@@ -10,8 +10,6 @@ import pytest
 from quorum.evaluator.generative.methods import (
     NUM_ANSWERS,
     NUM_VERDICTS,
-    claims,
-    claims_score,
     comparisons,
     translations,
     written_verdicts,
@@ -164,37 +162,6 @@ class TestProbabilities:
     def test_without_log_probabilities_the_word_is_certain(self) -> None:
         assert verdict_prob(Completion(0, 0, "Verdict: incorrect", 9, 9, "stop"), self.CHECK) == 0.0
         assert verdict_prob(Completion(0, 0, "Perhaps.", 9, 9, "stop"), self.CHECK) is None
-
-
-class TestClaims:
-    LISTS = {  # noqa: RUF012
-        RIGHT: "Claim: 2 + 3 = 5\n**Claim 2:** The answer is 5.",
-        WRONG: "Here they are:\nClaim: 2 + 3 = 6\nClaim: The answer is 6.",
-        NONE: "It makes none.",
-    }
-
-    def test_checks_each_claim_once_and_without_the_solution(self) -> None:
-        asked: list[str] = []
-
-        def script(prompt: str, _seed: int) -> str:
-            asked.append(prompt)
-            if "<solution>" in prompt:
-                return next(text for solution, text in self.LISTS.items() if solution in prompt)
-            return f"I worked it out.\nVerdict: {'refuted' if '= 6' in prompt else 'holds'}"
-
-        evaluator = claims(ScriptedEngine(script, name="qwen"))
-        again = f"{RIGHT} "
-        assert evaluator.score(PROBLEM, [RIGHT, WRONG, NONE, again]) == [1.0, 0.25, None, 1.0]
-        checks = [prompt for prompt in asked if "<claim>" in prompt]
-        assert len(checks) == 4
-        assert not [prompt for prompt in checks if "####" in prompt]
-        assert (evaluator.name, evaluator.num_replies) == ("claims:qwen", 7)
-        assert evaluator.note == "1 of 7 replies of qwen had no verdict."
-
-    def test_the_power_punishes_one_refuted_claim_among_many(self) -> None:
-        assert claims_score([1.0, 1.0, 1.0, 0.0]) == pytest.approx(0.75**4)
-        assert claims_score([1.0, None]) == 1.0
-        assert claims_score([None]) is None
 
 
 @pytest.mark.parametrize(

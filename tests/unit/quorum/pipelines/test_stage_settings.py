@@ -12,7 +12,7 @@ from quorum.pipelines.self_training.plan import base_round, next_round
 from quorum.pipelines.self_training.recipe import SelfTrainingRecipe
 from quorum.pipelines.sequential.plan import sequential_stages
 from quorum.pipelines.sequential.recipe import SequentialRecipe
-from quorum.pipelines.stages import RELEASED, Stage, stage_hash, stage_settings
+from quorum.pipelines.stages import ALWAYS_HASHED, Stage, stage_hash, stage_settings
 
 RUN = {"max_steps": 5}
 SAMPLES = {"problems": "problems.jsonl"}
@@ -86,7 +86,7 @@ def test_a_later_setting_counts_only_if_it_is_used(monkeypatch: pytest.MonkeyPat
         later: str = "usual"
         parts: tuple[Part, ...] = (Part(),)
 
-    monkeypatch.setitem(RELEASED, "Whole", "old parts")
+    monkeypatch.setitem(ALWAYS_HASHED, "Whole", "old parts")
     assert stage_settings(Whole()) == {"from": 1, "parts": ({},)}
     assert stage_settings(Whole(later="other", parts=(Part(size=4),))) == {
         "from": 1,
