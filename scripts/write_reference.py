@@ -30,10 +30,10 @@ from quorum.server.routes.solve import SolveRequest
 from quorum.server.settings import SETTINGS, ServeSettings
 from quorum.server.worker import Models
 from quorum.solving.options import OPTIONS, SolverOptions
-from quorum.training.settings import TrainingRecipe
 
 PAGES = sorted((Path(__file__).parents[1] / "docs").glob("*.md"))
 PLACE = re.compile(r"(<!-- generated: ([\w.]+) -->\n).*?(<!-- end of generated -->)", re.DOTALL)
+MIN_SHARING = 3  # commands, for an option to be described once for all of them
 COMBINED = (
     ("method", "aggregate"),
     ("method", "refine"),
@@ -49,12 +49,13 @@ COMBINED = (
 
 def with_reference(page: str) -> str:
     """The text of a page with current tables. Sections that occur several times are listed where they come first."""
-    listed: set[type] = set()
+    listed: dict[type, str] = {}
 
     def fill(place: re.Match[str]) -> str:
         module, _, name = place[2].rpartition(".")
         if module:
-            lines = [*head("setting, with its default"), *rows(getattr(import_module(module), name), "", listed)]
+            title = re.findall(r"(?m)^#+ (.*)", page[: place.start()])[-1]
+            lines = [*head("setting, with its default"), *rows(getattr(import_module(module), name), "", listed, title)]
         else:
             lines = list(WRITERS[name]())
         return place[1] + "".join(f"{line}\n" for line in lines) + place[3]
@@ -66,14 +67,27 @@ def head(what: str) -> list[str]:
     return [f"| {what} | meaning |", "| --- | --- |"]
 
 
-def row(name: str, text: str) -> str:
-    return "| " + " | ".join(" ".join(cell.split()).replace("|", "\\|") for cell in (name, text)) + " |"
+def row(*cells: str) -> str:
+    return "| " + " | ".join(" ".join(cell.split()).replace("|", "\\|") for cell in cells) + " |"
 
 
 def commands() -> Iterator[str]:
-    described: dict[str, str] = {}  # the latest help of each option, which "as above" refers to
-    for name in COMMANDS:
-        yield from command(name, parser_of(name), described)
+    """A section for each command, and one for the options that mean the same in several."""
+    parsers = dict(pair for name in COMMANDS for pair in with_subcommands(name, parser_of(name)))
+    takers: dict[tuple[str, str], list[str]] = {}
+    for name, parser in parsers.items():
+        for option in options_of(parser):
+            takers.setdefault(option, []).append(name)
+    shared = [option for option, names in takers.items() if option[0].startswith("--") and len(names) >= MIN_SHARING]
+    for name, parser in parsers.items():
+        yield from (f"## {name}", "", str(parser.description), "")
+        if own := [row(f"`{flag}`", text) for flag, text in options_of(parser) if (flag, text) not in shared]:
+            yield from (*head("option"), *own, "")
+        if flags := [f"`{flag.split()[0]}`" for flag, text in options_of(parser) if (flag, text) in shared]:
+            yield from (f"[Shared options](#shared-options): {', '.join(flags)}.", "")
+    yield from ("## Shared options", "", "| option | meaning | commands |", "| --- | --- | --- |")
+    for flag, text in sorted(shared):
+        yield row(f"`{flag}`", text, ", ".join(takers[flag, text]))
 
 
 def parser_of(name: str) -> argparse.ArgumentParser:
@@ -83,19 +97,18 @@ def parser_of(name: str) -> argparse.ArgumentParser:
     return parser
 
 
-def command(name: str, parser: argparse.ArgumentParser, described: dict[str, str]) -> Iterator[str]:
-    if subcommands := next((a.choices for a in parser._actions if isinstance(a, argparse._SubParsersAction)), None):
-        for word, subparser in subcommands.items():
-            yield from command(f"{name} {word}", subparser, described)
-        return
-    actions = [a for a in parser._actions if a.help != argparse.SUPPRESS and a.dest != "help"]
-    options = [(usage(action), (action.help or "").replace("%%", "%")) for action in actions]
-    yield from (f"## {name}", "", str(parser.description), "")
-    if new := [row(f"`{flag}`", text) for flag, text in options if described.get(flag) != text]:
-        yield from (*head("option"), *new, "")
-    if shared := [f"`{flag.split()[0]}`" for flag, text in options if described.get(flag) == text]:
-        yield from (f"As last described above: {', '.join(shared)}.", "")
-    described.update(options)
+def with_subcommands(name: str, parser: argparse.ArgumentParser) -> list[tuple[str, argparse.ArgumentParser]]:
+    """A command's subcommands by their full names, or the command itself if it has none."""
+    for action in parser._actions:
+        if isinstance(action, argparse._SubParsersAction):
+            return [(f"{name} {word}", subparser) for word, subparser in action.choices.items()]
+    return [(name, parser)]
+
+
+def options_of(parser: argparse.ArgumentParser) -> list[tuple[str, str]]:
+    """The usage and the help of each option."""
+    actions = [action for action in parser._actions if action.help != argparse.SUPPRESS and action.dest != "help"]
+    return [(usage(action), (action.help or "").replace("%%", "%")) for action in actions]
 
 
 def usage(action: argparse.Action) -> str:
@@ -128,27 +141,42 @@ def body_fields(schema: dict[str, Any], schemas: dict[str, Any], place: str) -> 
         yield from () if place else body_fields(own.get("items", {}), schemas, f"{name}[].")
 
 
-def rows(section: type[BaseModel], place: str, listed: set[type]) -> Iterator[str]:
-    """A row for each setting, followed by those inside it. Recipes inside a recipe have their own table."""
-    owners = {name: next(c for c in section.__mro__ if name in c.__annotations__) for name in section.model_fields}
-    fields = {name: field for name, field in section.model_fields.items() if owners[name] not in listed}
-    listed.update(owners.values(), [section])
-    for name, field in fields.items():
+def rows(section: type[BaseModel], place: str, listed: dict[type, str], title: str) -> Iterator[str]:
+    """A row for each setting, followed by those inside it. Settings that the page already has get a link instead.
+
+    Args:
+        listed: where each section is described; updated.
+        title: the heading above the table.
+    """
+    base = listed_base(section, listed)
+    inherited = base.model_fields.keys() if base else ()
+    own = vars(section).get("__annotations__", {}) if base is not section else {}
+    link = f"[{title}](#{title.lower().replace(' ', '-')})"
+    listed.setdefault(section, f"`{place.rstrip('.')}` in {link}" if place else link)
+    for name, field in section.model_fields.items():
+        if name in inherited and name not in own:
+            continue
         key = f"{place}{field.alias or name}"
         inner = [part for part in classes(field.annotation) if issubclass(part, BaseModel)]
-        is_listed = any(not issubclass(part, TrainingRecipe) for part in inner)
-        if not is_listed or field.default is None:  # else the settings inside it say everything
-            yield f"| {with_default(key, field)} | {field.description} |"
+        known = [listed[found] for part in inner if (found := listed_base(part, listed))]
+        if not inner or known or field.is_required() or field.default is None:  # else the rows inside say everything
+            text = f"{field.description}; has the settings of {known[0]}" if known else field.description
+            yield f"| {with_default(key, field)} | {text} |"
         for part in inner:
-            if not issubclass(part, TrainingRecipe):
-                yield from rows(part, f"{key}[]." if "tuple" in str(field.annotation) else f"{key}.", listed)
+            yield from rows(part, f"{key}[]." if "tuple" in str(field.annotation) else f"{key}.", listed, title)
+
+
+def listed_base(section: type[BaseModel], listed: dict[type, str]) -> type[BaseModel] | None:
+    """The section if the page has it already, or else the nearest base class that it has."""
+    return next((base for base in section.__mro__ if base in listed), None)
 
 
 def with_default(key: str, field: FieldInfo) -> str:
     """The setting as a recipe has it by default; only its name if it is off."""
     if field.is_required():
         return f"`{key}`, required"
-    if field.default is None or field.default_factory or is_dataclass(field.default):
+    is_section = is_dataclass(field.default) or isinstance(field.default, BaseModel)
+    if field.default is None or field.default_factory or is_section:
         return f"`{key}`"
     return f"`{key}: {json.dumps(field.default)}`"
 
