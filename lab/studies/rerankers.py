@@ -21,7 +21,7 @@ from quorum.reranking.display.numbers import percent, points
 from quorum.reranking.graded import recalculated_problem
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.learned import priors
-from quorum.reranking.learned.cross_validation import CrossValidation, chance_right, cross_validate
+from quorum.reranking.learned.cross_validation import CrossValidation, cross_validate, expected_accuracy
 from quorum.reranking.learned.dataset import MODEL_LEVEL, Dataset
 from quorum.reranking.learned.priors import SAVED_HALF, shipped
 from quorum.reranking.learned.reranker import Reranker
@@ -59,7 +59,7 @@ def gains_on(names: Iterable[str]) -> Iterator[str]:
         validation, subsets, whole = knowing.without_models(), data.subsets, slice(len(data.problems))
         right_Q, vote_Q = validation.outcomes
         weights_A = subsets.answer_sum(np.concatenate(validation.solution_scores)[subsets.sample_D])
-        weighted_P = chance_right(subsets, weights_A[None], data.is_right_S)[whole]
+        weighted_P = expected_accuracy(subsets, weights_A[None], data.is_right_S)[whole]
         differences = (
             (right_Q - vote_Q)[whole],
             (right_Q - vote_Q)[subsets.sizes_Q == 4],
@@ -165,11 +165,11 @@ def _applied(reranker: Reranker, data: Dataset) -> tuple[FloatArray, FloatArray]
     """The confidence of a reranker on each subset, and the chance that it is right."""
     table_AF = data.answers_AF[:, [data.names.index(name) for name in reranker.answer_weights]]
     probs_A = reranker.answer_probs(data.subsets, table_AF)
-    return data.subsets.subset_max(probs_A), chance_right(data.subsets, np.log(probs_A)[None], data.is_right_S)
+    return data.subsets.subset_max(probs_A), expected_accuracy(data.subsets, np.log(probs_A)[None], data.is_right_S)
 
 
 def _gain_on_other_half(reranker: Reranker, data: Dataset) -> float:
-    vote_Q = chance_right(data.subsets, data.subsets.votes_A[None], data.is_right_S)
+    vote_Q = expected_accuracy(data.subsets, data.subsets.votes_A[None], data.is_right_S)
     return float((_applied(reranker, data)[1] - vote_Q)[np.flatnonzero(data.half_P != SAVED_HALF)].mean())
 
 

@@ -4,6 +4,8 @@ import sys
 from collections.abc import Sequence
 from typing import Unpack
 
+from threadpoolctl import threadpool_limits
+
 from quorum.api.sample_data import SampleData, SampleOptions, check_options, grade_samples, listed
 from quorum.reranking.display.numbers import counted
 from quorum.reranking.grading.excerpts import TRAINING_CHARS
@@ -48,7 +50,8 @@ def train_with_notes(
     options = {"skip_unlabelled": True, **options}
     samples = grade_samples(data, excerpts=TRAINING_CHARS, checksums=False, progress=progress, **options)
     graded, notes = samples.graded, samples.warnings
-    reranker = train(graded.problems, scores=scores)
+    with threadpool_limits(1, user_api="blas"):  # the matrices are too small to share, and waiting threads spin
+        reranker = train(graded.problems, scores=scores)
     if graded.num_unlabelled:
         notes.append(f"Left out {counted(graded.num_unlabelled, 'problem')} without an expected answer or a grade.")
     num_read = sum(problem.is_read for problem in graded.problems)

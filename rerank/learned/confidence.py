@@ -3,7 +3,7 @@
 The answers compete in a softmax with one more row, "no answer is right". Its features know the number of samples, so
 one sample does not count as a unanimous vote. Calibration learns their weights and a temperature from held-out logits.
 
-Shapes: see `subsets.py`; F features, N numbers of samples.
+Shapes: Q subsets, A answers, S samples, F features, R rows of the softmax, N numbers of samples.
 """
 
 from collections.abc import Mapping
@@ -28,43 +28,47 @@ class Evidence(NamedTuple):
     """Subsets with the logit of each answer, and that of each sample alone."""
 
     subsets: TrainingSubsets
-    answers_A: FloatArray
-    solutions_S: FloatArray
+    answer_logits_A: FloatArray
+    solution_logits_S: FloatArray
 
 
 def _solutions(evidence: Evidence) -> FloatArray:
     subsets = evidence.subsets
-    total_Q = subsets.subset_sum(subsets.answer_sum(evidence.solutions_S[subsets.sample_D]))
+    total_Q = subsets.subset_sum(subsets.answer_sum(evidence.solution_logits_S[subsets.sample_D]))
     return np.asarray(total_Q / subsets.subset_sum(subsets.votes_A).clip(min=1))
 
 
 _ENTRIES: tuple[Feature[Evidence, FloatArray], ...] = (
-    Feature("none", "no answer is right", lambda e: np.ones(len(e.subsets.sizes_Q))),
+    Feature("none", "no answer is right", lambda evidence: np.ones(len(evidence.subsets.sizes_Q))),
     Feature(
         "none_top_share",
         "no answer is right, times the share of the most frequent answer",
-        lambda e: e.subsets.subset_max(e.subsets.votes_A) / e.subsets.sizes_Q,
+        lambda evidence: evidence.subsets.subset_max(evidence.subsets.votes_A) / evidence.subsets.sizes_Q,
     ),
     Feature(
         "none_answered",
         "no answer is right, times the share of solutions with an answer",
-        lambda e: e.subsets.subset_sum(e.subsets.votes_A) / e.subsets.sizes_Q,
+        lambda evidence: evidence.subsets.subset_sum(evidence.subsets.votes_A) / evidence.subsets.sizes_Q,
     ),
     Feature(
         "none_distinct",
         "no answer is right, times the logarithm of the number of distinct answers plus one",
-        lambda e: np.log1p(e.subsets.num_answers_Q),
+        lambda evidence: np.log1p(evidence.subsets.num_answers_Q),
     ),
-    Feature("none_few", "no answer is right, divided by the number of solutions", lambda e: 1 / e.subsets.sizes_Q),
+    Feature(
+        "none_few",
+        "no answer is right, divided by the number of solutions",
+        lambda evidence: 1 / evidence.subsets.sizes_Q,
+    ),
     Feature(
         "none_log_n",
         "no answer is right, times the logarithm of the number of solutions",
-        lambda e: np.log(e.subsets.sizes_Q),
+        lambda evidence: np.log(evidence.subsets.sizes_Q),
     ),
     Feature(
         "none_best",
         "no answer is right, times the largest logit of an answer",
-        lambda e: e.subsets.subset_max(e.answers_A),
+        lambda evidence: evidence.subsets.subset_max(evidence.answer_logits_A),
     ),
     Feature("none_solutions", "no answer is right, times the mean logit of the single solutions", _solutions),
 )
@@ -78,8 +82,8 @@ def answer_probs(evidence: Evidence, weights: Mapping[str, float]) -> FloatArray
     for name, feature in NONE_FEATURES.items():
         if name in weights:
             none_Q += weights[name] * feature.function(evidence)
-    max_Q = np.maximum(subsets.subset_max(evidence.answers_A), none_Q)
-    odds_A = np.exp(evidence.answers_A - max_Q[subsets.subset_A])
+    max_Q = np.maximum(subsets.subset_max(evidence.answer_logits_A), none_Q)
+    odds_A = np.exp(evidence.answer_logits_A - max_Q[subsets.subset_A])
     probs_A: FloatArray = odds_A / (subsets.subset_sum(odds_A) + np.exp(none_Q - max_Q))[subsets.subset_A]
     return probs_A
 
@@ -93,36 +97,36 @@ def calibrate(
     answer_rows = np.arange(len(is_right_A)) + subsets.subset_A
     none_rows = subsets.num_answers_Q.cumsum() + np.arange(len(none_QF))
     features_RF = np.zeros((len(answer_rows) + len(none_rows), 1 + len(_ENTRIES)))
-    features_RF[answer_rows, 0], features_RF[none_rows, 1:] = evidence.answers_A, none_QF
+    features_RF[answer_rows, 0], features_RF[none_rows, 1:] = evidence.answer_logits_A, none_QF
     is_right_R = np.zeros(len(features_RF), dtype=bool)
     is_right_R[answer_rows], is_right_R[none_rows] = is_right_A, subsets.subset_sum(is_right_A.astype(float)) == 0
     groups = Groups(features_RF, is_right_R, subsets.num_answers_Q + 1, subsets.problem_Q, importance_Q)
     mean_F = np.array([1.0, *(prior.get(name, 0.0) for name in NONE_FEATURES)])
     std_F = np.array([2.0, INTERCEPT_STD, *none_QF[:, 1:].std(axis=0).clip(min=0.2)])
     factor, *weights = Regression(groups.informative(), Prior(mean_F, std_F, L2)).fit().tolist()
-    found, factor = dict(zip(NONE_FEATURES, weights, strict=True)), max(factor, MIN_SLOPE)
-    return factor, found | {"none_best": found["none_best"] / factor}
+    none_weights, factor = dict(zip(NONE_FEATURES, weights, strict=True)), max(factor, MIN_SLOPE)
+    return factor, none_weights | {"none_best": none_weights["none_best"] / factor}
 
 
-def match_accuracy(evidence: Evidence, weights: Mapping[str, float], right_Q: FloatArray) -> dict[str, float]:
+def match_accuracy(evidence: Evidence, weights: Mapping[str, float], accuracy_Q: FloatArray) -> dict[str, float]:
     """Shift "no answer is right" until the mean confidence at each number of samples is the held-out accuracy.
 
     `calibrate` sees the logits of the folds. Those of the final weights differ a little, and this removes the bias.
     """
-    subsets, found = evidence.subsets, dict(weights)
+    subsets, shifted = evidence.subsets, dict(weights)
     size_Q = np.unique(subsets.sizes_Q, return_inverse=True)[1]
     by_size_QF = np.column_stack([NONE_FEATURES[name].function(evidence) for name in _BY_SIZE])
     scale_N = np.bincount(size_Q) ** -0.5
     for _ in range(NUM_STEPS):  # of the Gauss-Newton method, with damping
-        probs_A = answer_probs(evidence, found)
+        probs_A = answer_probs(evidence, shifted)
         best_Q = subsets.subset_max(probs_A)
         slope_Q = best_Q * (1 - subsets.subset_sum(probs_A))
         slopes_FN = np.array([np.bincount(size_Q, slope_Q * x_Q) for x_Q in by_size_QF.T]) * scale_N
-        excess_N = np.bincount(size_Q, best_Q - right_Q) * scale_N
+        excess_N = np.bincount(size_Q, best_Q - accuracy_Q) * scale_N
         step_F = np.linalg.solve(slopes_FN @ slopes_FN.T + np.eye(len(_BY_SIZE)), slopes_FN @ excess_N)
         for name, step in zip(_BY_SIZE, (step_F / max(1.0, abs(step_F).max())).tolist(), strict=True):
-            found[name] += step
-    return found
+            shifted[name] += step
+    return shifted
 
 
 def platt(logits_S: FloatArray, is_right_S: BoolArray, importance_S: FloatArray) -> tuple[float, float]:

@@ -1,6 +1,8 @@
 """What a reranker does on problems that it has not seen, on any subset of their samples.
 
-Every number is the mean over several splits into folds. Shapes: see `subsets.py`; P problems, K splits.
+Every number is the mean over several splits into folds.
+
+Shapes: P problems, S samples, Q subsets, A answers, F features, K splits; `__init__.py` explains them.
 """
 # ruff: noqa: N802  # properties carry their shapes
 
@@ -22,7 +24,7 @@ from quorum.reranking.learned.gain import Gain
 from quorum.reranking.learned.priors import Part, hyperparameters
 from quorum.reranking.learned.samples import NONE
 from quorum.reranking.learned.softmax import Groups
-from quorum.reranking.learned.solution_model import sigmoid
+from quorum.reranking.learned.solution_model import solution_probs
 from quorum.reranking.learned.subsets import TrainingSubsets
 from quorum.reranking.learned.vote_features import answer_table
 from quorum.types import FloatArray
@@ -93,14 +95,17 @@ class CrossValidation:
     def platt_scaling(self) -> tuple[float, float]:
         """What turns the logit of a solution into that of P(correct)."""
         samples = self.data.samples
-        votes_S, importance_S = samples.label_S != NONE, samples.sizes_P[samples.problem_S] ** -0.5
-        return platt(self.solution_logits_S[votes_S], self.data.is_right_S[votes_S], importance_S[votes_S])
+        has_answer_S, importance_S = samples.label_S != NONE, samples.sizes_P[samples.problem_S] ** -0.5
+        return platt(
+            self.solution_logits_S[has_answer_S], self.data.is_right_S[has_answer_S], importance_S[has_answer_S]
+        )
 
     @cached_property
     def solution_scores(self) -> list[FloatArray]:
         """For each problem, the held-out P(correct) of each candidate alone; 0 without an answer."""
-        (slope, intercept), samples = self.platt_scaling, self.data.samples
-        scores_S = sigmoid(slope * self.solution_logits_S + intercept) * (samples.label_S != NONE)
+        slope, intercept = self.platt_scaling
+        samples = self.data.samples
+        scores_S = solution_probs(slope * self.solution_logits_S + intercept, samples)
         return np.split(scores_S, samples.starts_P[1:])
 
     def right(self, subsets: Sequence[tuple[int, Sequence[int]]]) -> FloatArray:
@@ -109,21 +114,21 @@ class CrossValidation:
         Args:
             subsets: the index of a problem, and the positions of at least one of its candidates.
         """
-        samples, found = self.data.samples, [np.zeros(0)]
+        samples, accuracies = self.data.samples, [np.zeros(0)]
         step = max(1, MAX_DRAWS // max((len(positions) for _, positions in subsets), default=1))
         for start in range(0, len(subsets), step):
             draws = [samples.starts_P[p] + np.sort(positions) for p, positions in subsets[start : start + step]]
-            some = TrainingSubsets(samples, np.concatenate(draws), np.array([len(drawn) for drawn in draws]))
-            logits_KA = self._weights.logits(answer_table(some, self.data.names), some.problem_Q[some.subset_A])
-            found.append(chance_right(some, logits_KA, self.data.is_right_S))
-        return np.concatenate(found)
+            batch = TrainingSubsets(samples, np.concatenate(draws), np.array([len(drawn) for drawn in draws]))
+            logits_KA = self._weights.logits(answer_table(batch, self.data.names), batch.problem_Q[batch.subset_A])
+            accuracies.append(expected_accuracy(batch, logits_KA, self.data.is_right_S))
+        return np.concatenate(accuracies)
 
     @cached_property
     def outcomes(self) -> tuple[FloatArray, FloatArray]:
         """The chance that the reranker is right on each subset of `data.subsets`, and that the vote is; (Q,) each."""
         subsets, is_right_S = self.data.subsets, self.data.is_right_S
-        reranker_Q = chance_right(subsets, self.answer_logits_KA, is_right_S)
-        return reranker_Q, chance_right(subsets, subsets.votes_A[None], is_right_S)
+        reranker_Q = expected_accuracy(subsets, self.answer_logits_KA, is_right_S)
+        return reranker_Q, expected_accuracy(subsets, subsets.votes_A[None], is_right_S)
 
     def accuracy(self, n: int, vote_P: FloatArray) -> FloatArray:
         """The accuracy on each problem with n of its samples.
@@ -135,18 +140,18 @@ class CrossValidation:
             n: one of `data.sizes` that every problem has.
             vote_P: the exact accuracy of the majority vote with n samples.
         """
-        is_used_Q, (reranker_Q, votes_Q) = self.data.subsets.sizes_Q == n, self.outcomes
+        is_used_Q, (reranker_Q, vote_Q) = self.data.subsets.sizes_Q == n, self.outcomes
         problem_Q = self.data.subsets.problem_Q[is_used_Q]
-        change_Q, votes_Q = (reranker_Q - votes_Q)[is_used_Q], votes_Q[is_used_Q]
-        lost_P = _ratio(problem_Q, (-change_Q).clip(min=0), votes_Q, len(vote_P))
-        repaired_P = _ratio(problem_Q, change_Q.clip(min=0), 1 - votes_Q, len(vote_P))
+        change_Q, vote_Q = (reranker_Q - vote_Q)[is_used_Q], vote_Q[is_used_Q]
+        lost_P = _ratio(problem_Q, (-change_Q).clip(min=0), vote_Q, len(vote_P))
+        repaired_P = _ratio(problem_Q, change_Q.clip(min=0), 1 - vote_Q, len(vote_P))
         accuracy_P: FloatArray = (vote_P * (1 - lost_P) + (1 - vote_P) * repaired_P).clip(0, 1)
         return accuracy_P
 
     def error(self, n: int) -> float:
         """The standard error of the mean of `accuracy` that comes from drawing subsets."""
-        is_used_Q, (reranker_Q, votes_Q) = self.data.subsets.sizes_Q == n, self.outcomes
-        problem_Q, change_Q = self.data.subsets.problem_Q[is_used_Q], (reranker_Q - votes_Q)[is_used_Q]
+        is_used_Q, (reranker_Q, vote_Q) = self.data.subsets.sizes_Q == n, self.outcomes
+        problem_Q, change_Q = self.data.subsets.problem_Q[is_used_Q], (reranker_Q - vote_Q)[is_used_Q]
         num_subsets_Q = np.bincount(problem_Q)[problem_Q]
         squares_Q = (change_Q - np.bincount(problem_Q, change_Q)[problem_Q] / num_subsets_Q) ** 2
         return float((squares_Q / (num_subsets_Q * (num_subsets_Q - 1)).clip(min=1)).sum() ** 0.5 / len(self.problems))
@@ -156,39 +161,39 @@ class CrossValidation:
         """The reranker against the majority vote, with all samples of each problem."""
         reranker_P, vote_P = (values_Q[: len(self.problems)] for values_Q in self.outcomes)
         knows_models = self._max_level == MODEL_LEVEL and self.data.levels[MODEL_LEVEL]
-        found = compare(reranker_P, vote_P, seed=self._seed)
+        compared = compare(reranker_P, vote_P, seed=self._seed)
         return Gain(
-            points=found.difference,
-            low=found.low,
-            high=found.high,
+            points=compared.difference,
+            low=compared.low,
+            high=compared.high,
             vote=float(vote_P.mean()),
             reranker=float(reranker_P.mean()),
             num_problems=len(vote_P),
-            p_value=found.p_value,
+            p_value=compared.p_value,
             without_models=self.without_models().gain.points if knows_models else None,
         )
 
     def without_models(self) -> "CrossValidation":
         """The same for rerankers that do not know which model wrote a solution."""
-        found = CrossValidation(self.data, seed=self._seed, max_level=MODEL_LEVEL - 1)
-        found.answer_learner = self.answer_learner
-        return found
+        validation = CrossValidation(self.data, seed=self._seed, max_level=MODEL_LEVEL - 1)
+        validation.answer_learner = self.answer_learner
+        return validation
 
     @cached_property
     def choices(self) -> dict[str, HeldOutChoice]:
         """By the id of each problem with an answer, what the reranker chooses from all its samples."""
-        subsets, samples, found = self.data.subsets, self.data.samples, {}
+        subsets, samples, choices = self.data.subsets, self.data.samples, {}
         ends_P = subsets.num_answers_Q.cumsum()
         for p, problem in enumerate(self.problems):
             answers = slice(ends_P[p] - subsets.num_answers_Q[p], ends_P[p])
             if answers.start < answers.stop:
                 table_AF, weights_F = self.data.answers_AF[answers], self._weights.mean(p)
-                chosen, first_A = int((table_AF @ weights_F).argmax()), subsets.sample_A[answers]
+                chosen, first_sample_A = int((table_AF @ weights_F).argmax()), subsets.sample_A[answers]
                 sentence = explain(
-                    samples, first_A, table_AF, dict(zip(self.data.names, weights_F, strict=True)), chosen
+                    samples, first_sample_A, table_AF, dict(zip(self.data.names, weights_F, strict=True)), chosen
                 )
-                found[problem.problem.id] = HeldOutChoice(int(samples.label_S[first_A[chosen]]), sentence)
-        return found
+                choices[problem.problem.id] = HeldOutChoice(int(samples.label_S[first_sample_A[chosen]]), sentence)
+        return choices
 
 
 def cross_validate(
@@ -207,7 +212,7 @@ def cross_validate(
     return CrossValidation(Dataset(learnable(problems), scores=scores, sizes=sizes, seed=seed), seed=seed)
 
 
-def chance_right(subsets: TrainingSubsets, logits_KA: FloatArray, is_right_S: BoolArray) -> FloatArray:
+def expected_accuracy(subsets: TrainingSubsets, logits_KA: FloatArray, is_right_S: BoolArray) -> FloatArray:
     """The chance that the answer with the largest logit is right, with ties split evenly, averaged over K; (Q,)."""
     is_right_A, total_Q = is_right_S[subsets.sample_A], np.zeros(len(subsets.sizes_Q))
     for logits_A in logits_KA:

@@ -1,6 +1,6 @@
 """Graded problems as arrays to learn from: their features, and random subsets of their samples in several sizes.
 
-Shapes: see `subsets.py`; P problems, F features.
+Shapes: P problems, S samples, Q subsets of N samples, A answers, F features; R rows and G groups of a softmax.
 """
 # ruff: noqa: N802  # properties carry their shapes
 
@@ -35,23 +35,23 @@ def learnable(problems: Sequence[GradedProblem]) -> list[GradedProblem]:
     Raises:
         InputError: they cannot teach anything; the message says why.
     """
-    found = [problem for problem in problems if problem.is_graded and problem.is_read]
-    if all(len(problem.candidates) < 2 for problem in found) and found:
+    usable = [problem for problem in problems if problem.is_graded and problem.is_read]
+    if all(len(problem.candidates) < 2 for problem in usable) and usable:
         raise InputError(
             "every problem has only one sample, so there is nothing to choose from. Sample more: quorum sample --n 16"
         )
-    if len(found) < MIN_PROBLEMS:
+    if len(usable) < MIN_PROBLEMS:
         raise InputError(
-            f"a reranker learns from at least {MIN_PROBLEMS} problems with known answers; these are {len(found)}. "
-            f"Add {MIN_PROBLEMS - len(found)} more."
+            f"a reranker learns from at least {MIN_PROBLEMS} problems with known answers; these are {len(usable)}. "
+            f"Add {MIN_PROBLEMS - len(usable)} more."
         )
-    right = {problem.is_correct(label) for problem in found for label in problem.labels if label is not None}
+    right = {problem.is_correct(label) for problem in usable for label in problem.labels if label is not None}
     if len(right) < 2:
         all_are = "right" if right == {True} else "wrong"
         raise InputError(
             f"all answers are {all_are}, so they do not show what tells right from wrong. Use other problems."
         )
-    return found
+    return usable
 
 
 def solutions_of(problem: GradedProblem) -> Solutions:
@@ -161,9 +161,9 @@ class Dataset:
 
     def solution_groups(self) -> Groups:
         """The solutions of each problem that have an answer, where some are right and some wrong."""
-        votes_S, num_problems = self.samples.label_S != NONE, len(self.problems)
-        sizes_P = np.bincount(self.samples.problem_S[votes_S], minlength=num_problems)
-        rows = self.solutions_SF[votes_S], self.is_right_S[votes_S]
+        has_answer_S, num_problems = self.samples.label_S != NONE, len(self.problems)
+        sizes_P = np.bincount(self.samples.problem_S[has_answer_S], minlength=num_problems)
+        rows = self.solutions_SF[has_answer_S], self.is_right_S[has_answer_S]
         return _groups(*rows, sizes_P, np.arange(num_problems), np.ones(num_problems))
 
 

@@ -1,6 +1,6 @@
 """Say in one sentence why a reranker chose its answer, compared with the majority vote's.
 
-Shapes: A answers of one problem, F features.
+Shapes: A answers and S samples of one problem, F features.
 """
 
 import re
@@ -23,35 +23,35 @@ _PLAIN = re.compile(r"-?[0-9][0-9.,/]{0,20}")
 
 
 def explain(
-    samples: Samples, first_A: IntArray, table_AF: FloatArray, weights: Mapping[str, float], chosen: int
+    samples: Samples, first_sample_A: IntArray, table_AF: FloatArray, weights: Mapping[str, float], chosen: int
 ) -> str | None:
     """`530 has more votes, but 5 of its 7 solutions contain a wrong calculation.`; None without a second answer.
 
     Args:
-        first_A: the first sample with each answer.
+        first_sample_A: the first sample with each answer.
         table_AF: the features of the answers, in the order of `weights`.
         chosen: an index into the answers.
     """
-    if len(first_A) < 2:
+    if len(first_sample_A) < 2:
         return None
-    problem = samples.problem_S[first_A[0]]
+    problem = samples.problem_S[first_sample_A[0]]
     start, size = samples.starts_P[problem], samples.sizes_P[problem]
     label_S = samples.label_S[start : start + size]
-    votes_A = np.bincount(label_S[label_S >= 0])[samples.label_S[first_A]]
+    votes_A = np.bincount(label_S[label_S >= 0])[samples.label_S[first_sample_A]]
     weights_F = np.array(list(weights.values()))
-    rival = int(next(a for a in np.lexsort((-table_AF @ weights_F, -votes_A)) if a != chosen))
-    ours, theirs = (_written(samples.candidates[first_A[a]].answer) for a in (chosen, rival))
-    if votes_A[chosen] > votes_A[rival]:
-        return f"{ours} also wins the vote, with {votes_A[chosen]} of {size} solutions against {votes_A[rival]}."
-    members = start + np.flatnonzero(label_S == samples.label_S[first_A[rival]])
-    difference_F = table_AF[chosen] - table_AF[rival]
-    found = sorted(zip(difference_F * weights_F, weights, difference_F < 0, strict=True), reverse=True)
+    competitor = int(next(a for a in np.lexsort((-table_AF @ weights_F, -votes_A)) if a != chosen))
+    ours, theirs = (_written(samples.candidates[first_sample_A[a]].answer) for a in (chosen, competitor))
+    if votes_A[chosen] > votes_A[competitor]:
+        return f"{ours} also wins the vote, with {votes_A[chosen]} of {size} solutions against {votes_A[competitor]}."
+    members = start + np.flatnonzero(label_S == samples.label_S[first_sample_A[competitor]])
+    difference_F = table_AF[chosen] - table_AF[competitor]
+    contributions = sorted(zip(difference_F * weights_F, weights, difference_F < 0, strict=True), reverse=True)
     reasons = [
         (logit, reason.replace("{chosen}", ours))
-        for logit, name, is_high in found
+        for logit, name, is_high in contributions
         if logit > MIN_LOGIT and (reason := _reason(samples, members, name, is_high=is_high))
     ]
-    lead = "more votes" if votes_A[rival] > votes_A[chosen] else f"as many votes as {ours}"
+    lead = "more votes" if votes_A[competitor] > votes_A[chosen] else f"as many votes as {ours}"
     return f"{theirs} has {lead}, but {_joined(reasons) or f'many small differences favor {ours}'}."
 
 

@@ -1,6 +1,6 @@
 """Repeated cross-validation over problems, in which each fold also picks its hyperparameters without its own problems.
 
-Shapes: P problems, K splits, H hyperparameters, F features, W fitted weights.
+Shapes: P problems, K splits, H hyperparameters, F features, W fitted weights, R rows of a softmax.
 """
 
 from collections.abc import Sequence

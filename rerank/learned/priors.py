@@ -3,6 +3,8 @@
 There is a prior for word problems and one for competition mathematics. Each was learned twice, from either half of the
 public problems. A problem belongs to a half by the numbers in its text, so cross-validation can judge every problem
 with a prior that has not seen it. `lab.studies.priors` writes `priors.json`.
+
+Shapes: F features.
 """
 
 import json
@@ -33,7 +35,7 @@ L2: dict[Part, dict[str, tuple[float, ...]]] = {
 
 @dataclass(frozen=True, slots=True)
 class Hyperparameters:
-    """One way to learn, of which cross-validation picks the best.
+    """A prior with its L2 penalty. Cross-validation picks the best.
 
     Attributes:
         level: how many optional groups of features it uses.
@@ -51,7 +53,7 @@ def half_of(problem: str) -> int:
 
 
 def hyperparameters(part: Part, levels: Sequence[Sequence[str]], std_F: FloatArray) -> list[Hyperparameters]:
-    """The ways to learn one part of a reranker.
+    """The hyperparameters to try for one part of a reranker.
 
     Args:
         levels: the features that are always used, then groups that are added if they help.
@@ -67,18 +69,18 @@ def hyperparameters(part: Part, levels: Sequence[Sequence[str]], std_F: FloatArr
         return Prior(np.where(is_used_F, [weights.get(name, 0.0) for name in names], np.nan), std_F, l2)
 
     votes = Prior(np.array([1.0 if name in VOTES else np.nan for name in names]), std_F, L2[part][FROM_ZERO][0])
-    found = [Hyperparameters(VOTES_ONLY, 0, (votes, votes))] if part == "answers" else []
+    choices = [Hyperparameters(VOTES_ONLY, 0, (votes, votes))] if part == "answers" else []
     for level in (level for level, group in enumerate(levels) if group):
         for kind, penalties in L2[part].items():
             first, second = known.get(kind, ({}, {}))
             for l2 in penalties:
                 priors = prior(first, level, l2), prior(second, level, l2)
-                found.append(Hyperparameters(f"{kind}, L2 {l2:g}", level, priors))
-    return found
+                choices.append(Hyperparameters(f"{kind}, L2 {l2:g}", level, priors))
+    return choices
 
 
 @cache
 def shipped() -> dict[str, Any]:
     """For each part: `std`, the standard deviation of each feature, and two sets of weights for each prior."""
-    found: dict[str, Any] = json.loads(files("quorum.reranking.learned").joinpath("priors.json").read_text())
-    return found
+    priors: dict[str, Any] = json.loads(files("quorum.reranking.learned").joinpath("priors.json").read_text())
+    return priors

@@ -1,4 +1,7 @@
-"""A reranker: the weights of its features, and how it applies them to the solutions of one problem."""
+"""A reranker: the weights of its features, and how it applies them to the solutions of one problem.
+
+Shapes: S samples, A answers, F features.
+"""
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import asdict, dataclass, replace
@@ -136,36 +139,38 @@ class Reranker(StoredReranker, BaseEvaluator):
     def rank(self, candidates: CandidateSet) -> Ranking:
         """Rank the answers to a problem by the probability that they are right."""
         solutions = self._solutions(candidates.problem, candidates.candidates, candidates.labels)
-        whole, model = TrainingSubsets.whole(samples := Samples([solutions], self.features)), self.solution_model
+        samples = Samples([solutions], self.features)
+        whole = TrainingSubsets.whole(samples)
         table_AF = answer_table(whole, list(self.answer_weights))
         probs = self.answer_probs(whole, table_AF).round(DECIMALS).tolist()
         caveat = _caveat(self.scope.outside(solutions, self.features))
         ranking = rank_by_confidence(candidates, probs, "uncalibrated" if caveat else "calibrated")
         scores = [0.0 if label is None else probs[label] for label in candidates.labels]
-        if model is not None:
-            scores = model.scores(samples).round(DECIMALS).tolist()
+        if self.solution_model is not None:
+            scores = self.solution_model.scores(samples).round(DECIMALS).tolist()
+        explanation = None
+        if probs:
+            explanation = explain(samples, whole.sample_A, table_AF, self.answer_weights, ranking.answers[0].label)
         return replace(
             ranking,
             scores=tuple(None if label is None else x for label, x in zip(candidates.labels, scores, strict=True)),
             risk=self.risk_bounds.risk(max(probs), len(scores)) if probs else None,
             knows_risk=self.knows_risk,
             caveat=caveat,
-            explanation=explain(samples, whole.sample_A, table_AF, self.answer_weights, ranking.answers[0].label)
-            if probs
-            else None,
+            explanation=explanation,
         )
 
     def answer_probs(self, subsets: TrainingSubsets, table_AF: FloatArray) -> FloatArray:
         """The probability that each answer is right, from its features in the order of `answer_weights`."""
         samples, model = subsets.samples, self.solution_model
-        alone_S = np.zeros(len(samples.candidates)) if model is None else model.logits(samples)
+        solution_logits_S = np.zeros(len(samples.candidates)) if model is None else model.logits(samples)
         logits_A = table_AF @ np.array(list(self.answer_weights.values()))
-        return answer_probs(Evidence(subsets, logits_A, alone_S), self.weights)
+        return answer_probs(Evidence(subsets, logits_A, solution_logits_S), self.weights)
 
     def shift_note(self, problems: Iterable[tuple[str, Sequence[Candidate]]]) -> str | None:
         """A warning if many problems, each with its candidates, differ on average from those that it learned from."""
-        found = [self._solutions(problem, candidates, [None] * len(candidates)) for problem, candidates in problems]
-        return _caveat(self.scope.shifted(found))
+        solutions = [self._solutions(problem, candidates, [None] * len(candidates)) for problem, candidates in problems]
+        return _caveat(self.scope.shifted(solutions))
 
     def _solutions(self, problem: str, candidates: Sequence[Candidate], labels: Sequence[int | None]) -> Solutions:
         if self.scores_alone:

@@ -1,7 +1,9 @@
 """The error rate among confident answers, measured on held-out problems. It decides what `--max-risk` withholds.
 
 A confidence is an estimate from few problems, and errs most where it is highest. So an answer only counts as safe if
-held-out answers of that confidence were seen to be. Shapes: see `subsets.py`.
+held-out answers of that confidence were seen to be.
+
+Shapes: Q subsets of samples.
 """
 
 from dataclasses import dataclass, field
@@ -23,15 +25,20 @@ class RiskBounds:
     by_size: dict[int, tuple[float, ...]] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, subsets: TrainingSubsets, confidence_Q: FloatArray, right_Q: FloatArray) -> "RiskBounds":
+    def of(cls, subsets: TrainingSubsets, confidence_Q: FloatArray, accuracy_Q: FloatArray) -> "RiskBounds":
         """Measure the bounds. Subsets of one problem are alike, so they count as one observation."""
-        found = {}
+        by_size = {}
         for n in np.unique(subsets.sizes_Q).tolist():
             is_used_Q = (subsets.sizes_Q == n) & (subsets.num_answers_Q > 0)
-            if n & (n - 1) == 0 or 2 * len(np.unique(subsets.problem_Q[is_used_Q])) > subsets.problem_Q.max():
-                kept = (is_used_Q & (confidence_Q >= threshold) for threshold in THRESHOLDS)
-                found[n] = tuple(_bound(1 - right_Q[k_Q], len(np.unique(subsets.problem_Q[k_Q]))) for k_Q in kept)
-        return cls(found)
+            is_power_of_two = n & (n - 1) == 0
+            is_common = 2 * len(np.unique(subsets.problem_Q[is_used_Q])) > subsets.problem_Q.max()
+            if is_power_of_two or is_common:
+                answered = (is_used_Q & (confidence_Q >= threshold) for threshold in THRESHOLDS)
+                by_size[n] = tuple(
+                    _bound(1 - accuracy_Q[is_answered_Q], len(np.unique(subsets.problem_Q[is_answered_Q])))
+                    for is_answered_Q in answered
+                )
+        return cls(by_size)
 
     def risk(self, confidence: float, num_samples: int) -> float:
         """The smallest accepted error rate at which an answer is given: at least 1 minus its confidence."""

@@ -32,7 +32,7 @@ class Solutions(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Lists:
+class IdLists:
     """A list of ids for each sample: those of sample s are `ids_E[starts_S[s] : starts_S[s] + sizes_S[s]]`."""
 
     ids_E: IntArray
@@ -40,7 +40,7 @@ class Lists:
     starts_S: IntArray
 
     @classmethod
-    def of(cls, lists: Sequence[Collection[int]]) -> "Lists":
+    def of(cls, lists: Sequence[Collection[int]]) -> "IdLists":
         sizes_S = np.fromiter(map(len, lists), dtype=np.int64, count=len(lists))
         return cls(np.array([i for ids in lists for i in ids], dtype=np.int64), sizes_S, sizes_S.cumsum() - sizes_S)
 
@@ -70,7 +70,7 @@ class Samples:
         self._corrected: list[float | None] = []
         self._intermediate: list[list[int]] = []
         self._mentioned: list[list[int]] = []
-        self._telling: list[list[int]] = []
+        self._distinctive: list[list[int]] = []
         self._columns: dict[str, FloatArray] = {}
         for problem in problems:
             self._read(problem)
@@ -90,7 +90,7 @@ class Samples:
             if self._needs_numbers:
                 others = reading.numbers - question.numbers - {reading.value}
                 self._mentioned.append(self._ids_of(reading.numbers))
-                self._telling.append(self._ids_of(x for x in others if x >= 10 or x % 1))
+                self._distinctive.append(self._ids_of(x for x in others if x >= 10 or x % 1))
             elif self._needs_answers:
                 self._mentioned.append(self._ids_of(reading.numbers & answers))
 
@@ -132,23 +132,23 @@ class Samples:
         return np.array(self._ids_of(self._corrected), dtype=np.int64)
 
     @cached_property
-    def roundings(self) -> Lists:
+    def roundings(self) -> IdLists:
         """The two whole numbers next to an answer that is not whole."""
-        return Lists.of(
+        return IdLists.of(
             [[] if x is None or x.is_integer() else self._ids_of((math.floor(x), math.ceil(x))) for x in self._values]
         )
 
     @cached_property
-    def intermediate(self) -> Lists:
+    def intermediate(self) -> IdLists:
         """The results of a solution's calculations, beside its answer."""
-        return Lists.of(self._intermediate)
+        return IdLists.of(self._intermediate)
 
     @cached_property
-    def mentioned(self) -> Lists:
+    def mentioned(self) -> IdLists:
         """The numbers that a solution mentions, or at least those that are an answer to its problem."""
-        return Lists.of(self._mentioned)
+        return IdLists.of(self._mentioned)
 
     @cached_property
-    def telling(self) -> Lists:
+    def distinctive(self) -> IdLists:
         """The numbers that a solution mentions, without its answer, the problem's numbers and single digits."""
-        return Lists.of(self._telling)
+        return IdLists.of(self._distinctive)

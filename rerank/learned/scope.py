@@ -29,7 +29,7 @@ class Statistic:
     Attributes:
         values: on a logarithmic scale, for a problem or for each of its solutions.
         more, less: what to say if they are too high or too low.
-        needs: the feature without which the measure does not matter.
+        needs: the feature without which the statistic does not matter.
     """
 
     values: Callable[[Solutions], list[float]]
@@ -42,7 +42,7 @@ def _of_question(count: Callable[[str], int]) -> Callable[[Solutions], list[floa
     return lambda solutions: [math.log1p(count(solutions.problem))] if solutions.problem else []
 
 
-MEASURES = {
+STATISTICS = {
     "log_problem_chars": Statistic(_of_question(len), "longer problems", "shorter problems"),
     "log_problem_symbols": Statistic(
         _of_question(lambda text: len(_SYMBOLS.findall(text))), "problems with more formulas", "fewer formulas"
@@ -64,7 +64,7 @@ MEASURES = {
 
 @dataclass(frozen=True, slots=True)
 class Range:
-    """The values of a measure: their limits, and the mean and standard deviation over problems."""
+    """The values of a statistic: their limits, and the mean and standard deviation over problems."""
 
     low: float
     high: float
@@ -79,7 +79,7 @@ class Scope:
     Attributes:
         min_samples, max_samples: per problem; 0 if unknown.
         models: the generators; empty if unknown.
-        ranges: by the name of a measure, or of a column's feature.
+        ranges: by the name of a statistic, or of a column's feature.
     """
 
     min_samples: int = 0
@@ -91,14 +91,16 @@ class Scope:
     def of(cls, problems: Sequence[Solutions], features: Collection[str]) -> "Scope":
         """The scope of a reranker with these features that has learned from subsets of these problems."""
         models = {c.model for problem in problems for c in problem.candidates if c.model}
-        names = [name for name, measure in MEASURES.items() if measure.needs is None or measure.needs in features]
+        names = [
+            name for name, statistic in STATISTICS.items() if statistic.needs is None or statistic.needs in features
+        ]
         names += [name for name in features if name.partition(":")[0] in ("score", "token_prob")]
-        values = {name: [found for p in problems if (found := _measure(name).values(p))] for name in names}
+        values = {name: [found for p in problems if (found := _statistic(name).values(p))] for name in names}
         return cls(
             min_samples=1,
             max_samples=max(len(problem.candidates) for problem in problems),
             models=tuple(sorted(models)) if len(models) <= MAX_MODELS else (),
-            ranges={name: _range(found, is_log=name in MEASURES) for name, found in values.items() if found},
+            ranges={name: _range(found, is_log=name in STATISTICS) for name, found in values.items() if found},
         )
 
     def outside_setup(self, num_samples: int | None, models: Collection[str]) -> str | None:
@@ -126,30 +128,30 @@ class Scope:
                 source = "the names of their models" if feature.name.startswith(MODEL) else feature.source
                 return f"it learned from samples with {source}, and these have none"
         for name, known in self.ranges.items():
-            measure = _measure(name)
-            if (values := measure.values(solutions)) and not known.low <= (middle := median(values)) <= known.high:
-                return f"it has not seen such data ({measure.more if middle > known.high else measure.less})"
+            statistic = _statistic(name)
+            if (values := statistic.values(solutions)) and not known.low <= (middle := median(values)) <= known.high:
+                return f"it has not seen such data ({statistic.more if middle > known.high else statistic.less})"
         return None
 
     def shifted(self, problems: Sequence[Solutions]) -> str | None:
         """How many problems differ on average from those it learned from, although each may be in range."""
         for name, known in self.ranges.items():
-            measure = _measure(name)
-            means = [fmean(values) for problem in problems if (values := measure.values(problem))]
+            statistic = _statistic(name)
+            means = [fmean(values) for problem in problems if (values := statistic.values(problem))]
             if len(means) >= MIN_PROBLEMS:
                 shift, error = fmean(means) - known.mean, float(np.std(means)) / len(means) ** 0.5
                 if abs(shift) - 2 * error > max(MAX_SHIFT * known.std, MIN_SHIFT):
-                    return f"these samples differ from its own ({measure.more if shift > 0 else measure.less})"
+                    return f"these samples differ from its own ({statistic.more if shift > 0 else statistic.less})"
         return None
 
 
-def is_measure(name: str) -> bool:
-    return name in MEASURES or column_feature(name) is not None
+def is_statistic(name: str) -> bool:
+    return name in STATISTICS or column_feature(name) is not None
 
 
-def _measure(name: str) -> Statistic:
+def _statistic(name: str) -> Statistic:
     if (feature := column_feature(name)) is None:
-        return MEASURES[name]
+        return STATISTICS[name]
     return Statistic(
         lambda solutions: [value for value in feature.values(solutions.candidates) if not math.isnan(value)],
         f"higher {feature.source}",

@@ -108,7 +108,7 @@ TEXT_FEATURES: tuple[SolutionFeature, ...] = (
         lambda s: has_wrong_equation(s.text),
         high="[contains|contain] a wrong formula",
         is_flag=True,
-        is_retired=True,  # it took half of the time, and gained nothing
+        is_retired=True,
     ),
     Feature(
         "no_calculation",

@@ -8,9 +8,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from quorum.reranking.learned.samples import NONE, Samples
+from quorum.samples.rank_scores import sigmoid
 from quorum.types import FloatArray
-
-MAX_LOGIT = 30.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,11 +36,9 @@ class SolutionModel:
         return logits_S
 
     def scores(self, samples: Samples) -> FloatArray:
-        """P(correct); 0 without an answer; (S,)."""
-        scores_S: FloatArray = sigmoid(self.slope * self.logits(samples) + self.intercept) * (samples.label_S != NONE)
-        return scores_S
+        return solution_probs(self.slope * self.logits(samples) + self.intercept, samples)
 
 
-def sigmoid(logits_S: FloatArray) -> FloatArray:
-    probs_S: FloatArray = 1 / (1 + np.exp(-logits_S.clip(-MAX_LOGIT, MAX_LOGIT)))
-    return probs_S
+def solution_probs(logits_S: FloatArray, samples: Samples) -> FloatArray:
+    """P(correct) from calibrated logits; 0 without an answer; (S,)."""
+    return np.where(samples.label_S == NONE, 0.0, [sigmoid(logit) for logit in logits_S.tolist()])

@@ -17,7 +17,7 @@ from quorum.reranking.learned.columns import column_feature
 from quorum.reranking.learned.confidence import NONE_FEATURES
 from quorum.reranking.learned.gain import Gain
 from quorum.reranking.learned.risk import THRESHOLDS, RiskBounds
-from quorum.reranking.learned.scope import Range, Scope, is_measure
+from quorum.reranking.learned.scope import Range, Scope, is_statistic
 from quorum.reranking.learned.solution_features import SOLUTION_FEATURES
 from quorum.reranking.learned.solution_model import SolutionModel
 from quorum.reranking.learned.vote_features import meaning_of
@@ -117,7 +117,7 @@ def _scope(fields: Mapping[str, Any]) -> Scope:
     ranges = {
         name: Range(**{key: _number(value, f"the range of {shown(name)}") for key, value in found.items()})
         for name, found in fields["ranges"].items()
-        if is_measure(name)
+        if is_statistic(name)
     }
     return Scope(int(fields["min_samples"]), int(fields["max_samples"]), tuple(map(str, fields["models"])), ranges)
 

@@ -1,7 +1,15 @@
 """Many subsets of samples at once, each grouped by answer. A problem with all its samples is one subset.
 
-Shapes: S samples, Q subsets, D draws (the samples of all subsets, one after the other), A answers of all subsets,
-E entries of the draws' lists.
+Shapes: S samples, Q subsets, D draws, A answers, E entries of the draws' lists; `__init__.py` explains them.
+
+If the samples 0, 1 and 2 answer 7, 9 and 7, then the subsets {0, 1, 2} and {1, 2} are:
+
+    sizes_Q    [3, 2]
+    sample_D   [0, 1, 2, 1, 2]
+    subset_D   [0, 0, 0, 1, 1]
+    subset_A   [0, 0, 1, 1]      the answers 7 and 9 of each subset
+    votes_A    [2, 1, 1, 1]
+    sample_A   [0, 1, 2, 1]
 """
 # ruff: noqa: N802  # properties carry their shapes
 
@@ -10,7 +18,7 @@ from functools import cached_property
 import numpy as np
 
 from quorum.reranking.estimators.exact import IntArray
-from quorum.reranking.learned.samples import NONE, Lists, Samples
+from quorum.reranking.learned.samples import NONE, IdLists, Samples
 from quorum.types import FloatArray
 
 
@@ -22,6 +30,14 @@ class TrainingSubsets:
     Args:
         sample_D: the samples of the first subset, then those of the second, and so on.
         sizes_Q: the number of samples in each subset; at least 1.
+
+    Attributes:
+        subset_D, subset_A: the subset of each draw, and of each answer.
+        problem_Q: the problem of each subset.
+        first_draw_A, sample_A: the first draw with each answer, and its sample.
+        votes_A: the number of draws with each answer.
+        subset_size_A: the number of draws in each answer's subset.
+        num_answers_Q: the number of distinct answers in each subset.
     """
 
     def __init__(self, samples: Samples, sample_D: IntArray, sizes_Q: IntArray) -> None:
@@ -31,12 +47,12 @@ class TrainingSubsets:
         label_D = samples.label_S[sample_D]
         self._voters = np.flatnonzero(label_D != NONE)
         keys = pair_keys(self.subset_D[self._voters], label_D[self._voters])
-        _, first_A, self._answer_of_voter = np.unique(keys, return_index=True, return_inverse=True)
-        self.first_A = self._voters[first_A]  # the first draw of each answer
-        self.subset_A = self.subset_D[self.first_A]
-        self.sample_A = sample_D[self.first_A]
-        self.votes_A = np.bincount(self._answer_of_voter, minlength=len(first_A)).astype(float)
-        self.n_A = sizes_Q[self.subset_A]
+        _, first_voter_A, self._answer_of_voter = np.unique(keys, return_index=True, return_inverse=True)
+        self.first_draw_A = self._voters[first_voter_A]
+        self.subset_A = self.subset_D[self.first_draw_A]
+        self.sample_A = sample_D[self.first_draw_A]
+        self.votes_A = np.bincount(self._answer_of_voter, minlength=len(first_voter_A)).astype(float)
+        self.subset_size_A = sizes_Q[self.subset_A]
         self.num_answers_Q = np.bincount(self.subset_A, minlength=len(sizes_Q))
 
     @classmethod
@@ -78,7 +94,7 @@ class TrainingSubsets:
         """The mean over the draws of each answer, less that of its subset. So it is 0 where all solutions are alike."""
         return np.asarray(self.answer_sum(values_D) / self.votes_A - self.subset_mean(values_D)[self.subset_A])
 
-    def entries(self, lists: Lists) -> tuple[IntArray, IntArray]:
+    def entries(self, lists: IdLists) -> tuple[IntArray, IntArray]:
         """The draw and the id of each entry in the lists of the drawn samples; (E,) each."""
         sizes_D = lists.sizes_S[self.sample_D]
         draw_E = np.repeat(np.arange(len(sizes_D)), sizes_D)

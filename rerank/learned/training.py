@@ -1,4 +1,7 @@
-"""Train a reranker on graded samples: fit the weights, and calibrate them on cross-validated logits."""
+"""Train a reranker on graded samples: fit the weights, and calibrate them on cross-validated logits.
+
+Shapes: S samples, Q subsets, A answers, F features, K splits into folds; `__init__.py` explains them.
+"""
 
 import hashlib
 import json
@@ -8,7 +11,7 @@ import numpy as np
 
 from quorum.reranking.grading.grade import GradedProblem
 from quorum.reranking.learned.confidence import Evidence, answer_probs, calibrate, match_accuracy
-from quorum.reranking.learned.cross_validation import CrossValidation, chance_right, cross_validate
+from quorum.reranking.learned.cross_validation import CrossValidation, cross_validate, expected_accuracy
 from quorum.reranking.learned.dataset import Dataset
 from quorum.reranking.learned.priors import VOTES_ONLY, shipped
 from quorum.reranking.learned.reranker import Reranker
@@ -39,35 +42,40 @@ def train(problems: Sequence[GradedProblem], *, scores: Sequence[str] = ()) -> R
 def train_validated(validation: CrossValidation) -> Reranker:
     """The reranker from all problems of a cross-validation."""
     data = validation.data
-    chosen, weights_F = validation.answer_learner.fit()
-    if chosen.name == VOTES_ONLY:
-        weights_F = np.where(np.isnan(chosen.priors[0].mean_F), 0.0, weights_F.clip(min=MIN_VOTE_WEIGHT))
+    hyperparameters, weights_F = validation.answer_learner.fit()
+    if hyperparameters.name == VOTES_ONLY:
+        weights_F = np.where(np.isnan(hyperparameters.priors[0].mean_F), 0.0, weights_F.clip(min=MIN_VOTE_WEIGHT))
     factor, none_weights = calibration(validation, shipped()["calibration"])
-    logits_A, solution_weights_F = factor * (data.answers_AF @ weights_F), validation.solution_learner.fit()[1]
+    logits_A = factor * (data.answers_AF @ weights_F)
+    _, solution_weights_F = validation.solution_learner.fit()
     level = float(logits_A.mean()) * (1 - none_weights["none_best"])  # calibration saw centered logits
-    final = match_accuracy(
+    final_none_weights = match_accuracy(
         Evidence(data.subsets, logits_A, data.solutions_SF @ solution_weights_F),
         none_weights | {"none": none_weights["none"] + level},
         validation.outcomes[0],
     )
-    weights = _named([*data.names, *final], np.append(factor * weights_F, list(final.values())))
-    alone = _named(data.solution_names, solution_weights_F)
+    weights = _named(
+        [*data.names, *final_none_weights], np.append(factor * weights_F, list(final_none_weights.values()))
+    )
+    solution_weights = _named(data.solution_names, solution_weights_F)
     means = {
-        name: _rounded(mean) for name, mean in zip(data.solution_names, data.means_F, strict=True) if name in alone
+        name: _rounded(mean)
+        for name, mean in zip(data.solution_names, data.means_F, strict=True)
+        if name in solution_weights
     }
-    scope = Scope.of(data.solutions, weights | alone)
+    scope = Scope.of(data.solutions, weights | solution_weights)
     return Reranker(
         weights=weights,
         gain=validation.gain,
-        keeps_vote=chosen.name == VOTES_ONLY,
+        keeps_vote=hyperparameters.name == VOTES_ONLY,
         learned_from={
             "num_problems": len(data.problems),
             "num_samples": len(data.samples.candidates),
             "models": list(scope.models),
-            "prior": chosen.name,
+            "prior": hyperparameters.name,
             "sha256": _digest(data),
         },
-        solution_model=SolutionModel(alone, means, *map(_rounded, validation.platt_scaling)),
+        solution_model=SolutionModel(solution_weights, means, *map(_rounded, validation.platt_scaling)),
         scope=scope,
         risk_bounds=_risk_bounds(validation, factor, none_weights),
     )
@@ -82,11 +90,11 @@ def calibration(validation: CrossValidation, prior: dict[str, float]) -> tuple[f
 
 
 def _risk_bounds(validation: CrossValidation, factor: float, none_weights: dict[str, float]) -> RiskBounds:
-    subsets, logits_KA = validation.data.subsets, validation.answer_logits_KA[:1]
+    subsets = validation.data.subsets
+    logits_KA = validation.answer_logits_KA[:1]  # of the first split, which `calibration` has used
     probs_A = answer_probs(Evidence(subsets, factor * logits_KA[0], validation.solution_logits_S), none_weights)
-    return RiskBounds.of(
-        subsets, subsets.subset_max(probs_A), chance_right(subsets, logits_KA, validation.data.is_right_S)
-    )
+    accuracy_Q = expected_accuracy(subsets, logits_KA, validation.data.is_right_S)
+    return RiskBounds.of(subsets, subsets.subset_max(probs_A), accuracy_Q)
 
 
 def _named(names: Sequence[str], weights_F: FloatArray) -> dict[str, float]:

@@ -1,6 +1,6 @@
 """The features that compare an answer with the other solutions to its problem, and the table of all features.
 
-Shapes: see `subsets.py`; F features.
+Shapes: Q subsets, D draws, A answers, E entries of lists, F features; `subsets.py` has an example.
 """
 
 from collections.abc import Sequence
@@ -28,25 +28,25 @@ def _far_off(subsets: TrainingSubsets) -> FloatArray:
     sorted_D = value_D[np.lexsort((value_D, subsets.subset_D))]  # NaN comes last
     num_numbers_Q = np.bincount(subsets.subset_D[~np.isnan(value_D)], minlength=len(subsets.sizes_Q))
     median_Q = sorted_D[subsets.sizes_Q.cumsum() - subsets.sizes_Q + num_numbers_Q // 2]
-    ratio_A = (abs(value_D[subsets.first_A]) + 0.5) / (abs(median_Q[subsets.subset_A]) + 0.5)
+    ratio_A = (abs(value_D[subsets.first_draw_A]) + 0.5) / (abs(median_Q[subsets.subset_A]) + 0.5)
     distance_A: FloatArray = np.nan_to_num(abs(np.log(ratio_A))).clip(max=5)
     return distance_A
 
 
 def _on_the_way(subsets: TrainingSubsets) -> FloatArray:
     draw_E, id_E = subsets.entries(subsets.samples.intermediate)
-    return count_pairs(_answers(subsets), among=(subsets.subset_D[draw_E], id_E)) / subsets.n_A
+    return count_pairs(_answers(subsets), among=(subsets.subset_D[draw_E], id_E)) / subsets.subset_size_A
 
 
 def _corrected_votes(subsets: TrainingSubsets) -> FloatArray:
     id_D, (_, id_A) = subsets.samples.corrected_id_S[subsets.sample_D], _answers(subsets)
     own_A = count_pairs((np.arange(len(id_A)), id_A), among=(subsets.group_D, id_D))
-    return (count_pairs(_answers(subsets), among=(subsets.subset_D, id_D)) - own_A) / subsets.n_A
+    return (count_pairs(_answers(subsets), among=(subsets.subset_D, id_D)) - own_A) / subsets.subset_size_A
 
 
 def _rounded_votes(subsets: TrainingSubsets) -> FloatArray:
     draw_E, id_E = subsets.entries(subsets.samples.roundings)
-    return count_pairs(_answers(subsets), among=(subsets.subset_D[draw_E], id_E)) / subsets.n_A
+    return count_pairs(_answers(subsets), among=(subsets.subset_D[draw_E], id_E)) / subsets.subset_size_A
 
 
 def _share_of_others(subsets: TrainingSubsets, draws: IntArray, ids: IntArray) -> FloatArray:
@@ -60,10 +60,10 @@ def _share_of_others(subsets: TrainingSubsets, draws: IntArray, ids: IntArray) -
 
 
 def _shared_numbers(subsets: TrainingSubsets) -> FloatArray:
-    telling = subsets.samples.telling
-    draw_E, id_E = subsets.entries(telling)
+    distinctive = subsets.samples.distinctive
+    draw_E, id_E = subsets.entries(distinctive)
     sums_D = subsets.draw_sum(draw_E, _share_of_others(subsets, draw_E, id_E))
-    return subsets.centered_mean(sums_D / np.maximum(telling.sizes_S[subsets.sample_D], 1))
+    return subsets.centered_mean(sums_D / np.maximum(distinctive.sizes_S[subsets.sample_D], 1))
 
 
 def _agreement(subsets: TrainingSubsets) -> FloatArray:
@@ -86,10 +86,15 @@ _ENTRIES: tuple[Feature[TrainingSubsets, FloatArray], ...] = (
     Feature(
         "log_votes",
         "the logarithm of the number of solutions with this answer",
-        lambda q: np.log(q.votes_A),
+        lambda subsets: np.log(subsets.votes_A),
         needs_text=False,
     ),
-    Feature("share", "the share of the solutions with this answer", lambda q: q.votes_A / q.n_A, needs_text=False),
+    Feature(
+        "share",
+        "the share of the solutions with this answer",
+        lambda subsets: subsets.votes_A / subsets.subset_size_A,
+        needs_text=False,
+    ),
     Feature(
         "far_off",
         "how far the answer is from the median answer, as the logarithm of their ratio",
@@ -120,7 +125,9 @@ _ENTRIES: tuple[Feature[TrainingSubsets, FloatArray], ...] = (
     Feature(
         "mentioned",
         "the share of solutions with other answers that mention this one",
-        lambda q: _share_of_others(q, q.first_A, q.samples.unsigned_id_S[q.sample_A]),
+        lambda subsets: _share_of_others(
+            subsets, subsets.first_draw_A, subsets.samples.unsigned_id_S[subsets.sample_A]
+        ),
         high="other solutions mention it and end elsewhere",
     ),
     Feature(
@@ -183,7 +190,7 @@ def _pooled(subsets: TrainingSubsets, feature: ColumnFeature) -> FloatArray:
     mean_Q = subsets.subset_mean(np.where(is_known_D, values_D, 0.0)) / np.where(share_known_Q > 0, share_known_Q, 1)
     values_D = np.where(is_known_D, values_D, mean_Q[subsets.subset_D])
     if feature.pooling == "sum":
-        return subsets.answer_sum(values_D) / subsets.n_A
+        return subsets.answer_sum(values_D) / subsets.subset_size_A
     if feature.pooling == "max":
         return subsets.answer_max(values_D) - mean_Q[subsets.subset_A]
     return subsets.centered_mean(values_D)
