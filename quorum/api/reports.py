@@ -29,6 +29,7 @@ from quorum.reranking.display.numbers import counted
 from quorum.reranking.estimators.estimates import Estimate, Metric
 from quorum.reranking.grading.grade import Graded, with_enough_samples
 from quorum.reranking.grading.run_rows import RunRows
+from quorum.reranking.learned.blas import one_blas_thread
 from quorum.reranking.learned.cross_validation import CrossValidation
 from quorum.reranking.measuring import selectors_need_texts
 from quorum.reranking.report.comparison import RunComparison, compare_runs, comparison_blocks
@@ -215,6 +216,7 @@ class SampleComparison(RunComparison):
 
 
 @explained_imports()
+@one_blas_thread()
 def report(
     data: SampleData,
     *,
@@ -421,6 +423,7 @@ def compare(
 
 
 @explained_imports()
+@one_blas_thread()
 def compare(
     a: "SampleData | SampleReport",
     b: "SampleData | SampleReport",

@@ -4,11 +4,10 @@ import sys
 from collections.abc import Sequence
 from typing import Unpack
 
-from threadpoolctl import threadpool_limits
-
 from quorum.api.sample_data import SampleData, SampleOptions, check_options, grade_samples, listed
 from quorum.reranking.display.numbers import counted
 from quorum.reranking.grading.excerpts import TRAINING_CHARS
+from quorum.reranking.learned.blas import one_blas_thread
 from quorum.reranking.learned.reranker import Reranker
 from quorum.reranking.learned.training import train
 from quorum.terminal import inert
@@ -43,6 +42,7 @@ def train_reranker(
     return reranker
 
 
+@one_blas_thread()
 def train_with_notes(
     data: SampleData, *, scores: Sequence[str], progress: bool, options: SampleOptions
 ) -> tuple[Reranker, list[str]]:
@@ -50,8 +50,7 @@ def train_with_notes(
     options = {"skip_unlabelled": True, **options}
     samples = grade_samples(data, excerpts=TRAINING_CHARS, checksums=False, progress=progress, **options)
     graded, notes = samples.graded, samples.warnings
-    with threadpool_limits(1, user_api="blas"):  # the matrices are too small to share, and waiting threads spin
-        reranker = train(graded.problems, scores=scores)
+    reranker = train(graded.problems, scores=scores)
     if graded.num_unlabelled:
         notes.append(f"Left out {counted(graded.num_unlabelled, 'problem')} without an expected answer or a grade.")
     num_read = sum(problem.is_read for problem in graded.problems)

@@ -10,6 +10,7 @@ from typing import Any
 
 import numpy as np
 import pytest
+from threadpoolctl import threadpool_info, threadpool_limits
 
 import quorum
 from quorum.demo import DEMO_SAMPLES
@@ -321,3 +322,14 @@ def test_says_what_is_wrong_with_a_file(tmp_path: Path, sums: Reranker, change: 
     path.write_text(json.dumps(json.loads(path.read_text()) | change))
     with pytest.raises(InputError, match=message):
         Reranker.load(path)
+
+
+def test_python_trains_on_one_thread_and_restores_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
+    def num_threads() -> set[int]:
+        return {pool["num_threads"] for pool in threadpool_info() if pool["user_api"] == "blas"}
+
+    seen = []
+    monkeypatch.setattr("quorum.api.rerankers.train", lambda *_, **__: seen.append(num_threads()))
+    with threadpool_limits(2, user_api="blas"):
+        quorum.train_reranker(DEMO_SAMPLES, limit=1)
+        assert (seen, num_threads()) == ([{1}], {2})
