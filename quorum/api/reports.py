@@ -35,7 +35,7 @@ from quorum.reranking.measuring import selectors_need_texts
 from quorum.reranking.report.comparison import RunComparison, compare_runs, comparison_blocks
 from quorum.reranking.report.differences import NO_RERANKER, VERDICTS, Measured, MetricDifference, measure
 from quorum.reranking.report.figures import accuracy_by_samples, accuracy_by_step
-from quorum.reranking.report.file_names import PAGE_OF_TWO, is_page
+from quorum.reranking.report.file_names import COMPARISON_NAMES, NAMES, PAGE_OF_TWO, is_page
 from quorum.reranking.report.folder import write_comparison, write_folder
 from quorum.reranking.report.markdown import report_blocks, to_markdown
 from quorum.reranking.report.model_table import (
@@ -53,6 +53,7 @@ from quorum.reranking.report.runs import Run, graded_run, report_file, reported_
 from quorum.reranking.report.training.mismatches import ListedMismatch
 from quorum.reranking.stopping.replay import stopping_report
 from quorum.reranking.strategies import ALIASES, DEFAULT_K, DEFAULT_KS, DEFAULT_TOP_N, DEFAULT_TOP_NS
+from quorum.runs.outputs import protected
 from quorum.samples.formats.run_folder import Selection
 from quorum.samples.formats.sources import chosen_files
 from quorum.samples.write import atomic_file, write_parts
@@ -88,20 +89,24 @@ class SampleReport(Report):
         """One row per metric, such as `Maj1@13`, with its value and 95% interval as fractions."""
         return _frame(self.rows if self.strategies else self.metrics, "value low high n k name estimator")
 
-    def save(self, folder: str | Path) -> None:
+    def save(self, folder: str | Path, *, overwrite: bool = False) -> None:
         """Write report.html, report.md, report.json, per_problem.jsonl, accuracy.svg, curves.csv and table.tex.
 
+        Args:
+            overwrite: also replace files that Quorum did not write in this way, or that were edited since.
+
         Raises:
-            InputError: the folder cannot be written to.
+            InputError: the folder cannot be written to, or has such a file.
         """
-        write_folder(
-            Path(folder),
-            self,
-            graded=self.samples.graded,
-            estimates=self.estimates,
-            reranker=self.trained,
-            mismatches=self._mismatches,
-        )
+        with protected("report", *(Path(folder, name) for name in NAMES), overwrite=overwrite):
+            write_folder(
+                Path(folder),
+                self,
+                graded=self.samples.graded,
+                estimates=self.estimates,
+                reranker=self.trained,
+                mismatches=self._mismatches,
+            )
 
     def as_dict(self) -> dict[str, Any]:
         """The content of report.json."""
@@ -129,18 +134,22 @@ class ModelTable(ModelComparison):
     def runs(self) -> Sequence[Run]:
         return self._measured.runs
 
-    def save(self, folder: str | Path) -> None:
+    def save(self, folder: str | Path, *, overwrite: bool = False) -> None:
         """Write comparison.json, comparison.md, accuracy.svg, curves.csv and table.tex.
 
+        Args:
+            overwrite: also replace files that Quorum did not write in this way, or that were edited since.
+
         Raises:
-            InputError: the folder cannot be written to.
+            InputError: the folder cannot be written to, or has such a file.
         """
         if is_page(Path(folder)):
             raise InputError(PAGE_OF_TWO)
-        self._write(Path(folder), self.as_dict(), str(self))
+        self._write(Path(folder), self.as_dict(), str(self), overwrite=overwrite)
 
-    def _write(self, folder: Path, numbers: dict[str, Any], text: str) -> None:
-        write_comparison(folder, self, model_curves(self, self._measured), numbers=numbers, text=text)
+    def _write(self, folder: Path, numbers: dict[str, Any], text: str, *, overwrite: bool) -> None:
+        with protected("compare", *(folder / name for name in COMPARISON_NAMES), overwrite=overwrite):
+            write_comparison(folder, self, model_curves(self, self._measured), numbers=numbers, text=text)
 
     def as_dict(self) -> dict[str, Any]:
         """The content of comparison.json."""
@@ -183,19 +192,22 @@ class SampleComparison(RunComparison):
     def models(self) -> tuple[ModelRow, ...]:
         return self._table.models
 
-    def save(self, path: str | Path) -> None:
+    def save(self, path: str | Path, *, overwrite: bool = False) -> None:
         """Write a page with both sides of every problem if `path` ends in .html, or else a folder as `ModelTable.save`.
+
+        Args:
+            overwrite: also replace files that no comparison wrote, or that were edited since.
 
         Raises:
             InputError: a side of the page is a saved report, which has no solutions, or a file cannot be written.
         """
         if not is_page(Path(path)):
-            self._table._write(Path(path), self.as_dict(), str(self))
+            self._table._write(Path(path), self.as_dict(), str(self), overwrite=overwrite)
             return
         from quorum.reranking.report.page.comparison import render_comparison
 
         parts = render_comparison(self, *self.runs)
-        with atomic_file(Path(path)) as file:
+        with protected("compare", Path(path), overwrite=overwrite), atomic_file(Path(path)) as file:
             write_parts(parts, file)
 
     def as_dict(self) -> dict[str, Any]:

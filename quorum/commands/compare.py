@@ -6,7 +6,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from quorum.commands.files import check_file, check_folder, check_not_read
+from quorum.commands.files import check_file, check_folder, check_outputs
 from quorum.commands.options import (
     add_estimate_arguments,
     add_grade_arguments,
@@ -62,7 +62,7 @@ def run(args: argparse.Namespace) -> int:
     if args.output is not None:
         (check_file if has_page else check_folder)(args.output)
         outputs = [args.output] if has_page else [args.output / name for name in COMPARISON_NAMES]
-        check_not_read([path for path in (*paths, args.references) if path and path.is_file()], *outputs)
+        check_outputs([path for path in (*paths, args.references) if path and path.is_file()], *outputs)
     try:
         comparison = compare(
             args.a,

@@ -4,7 +4,7 @@ import argparse
 import sys
 from pathlib import Path
 
-from quorum.commands.files import check_folder, check_not_read
+from quorum.commands.files import check_folder, check_outputs
 from quorum.commands.options import (
     add_estimate_arguments,
     add_grade_arguments,
@@ -61,7 +61,7 @@ def run(args: argparse.Namespace) -> int:
     if args.output is not None:
         check_folder(args.output)
         files = chosen_files(args.files, may_choose=True).files
-        check_not_read([*files, args.references], *(args.output / name for name in NAMES))
+        check_outputs([*files, args.references], *(args.output / name for name in NAMES))
     found = report(
         args.files,
         k=args.k,

@@ -27,6 +27,7 @@ from quorum.reranking.learned.storage import StoredReranker, read_reranker, writ
 from quorum.reranking.learned.subsets import TrainingSubsets
 from quorum.reranking.learned.vote_features import VOTE_FEATURES, answer_table
 from quorum.reranking.selector import Needs, Ranking, Selector, rank_by_confidence
+from quorum.runs.outputs import protected
 from quorum.types import Candidate, FloatArray
 
 DECIMALS = 9  # of probabilities, so that equal answers stay tied
@@ -54,9 +55,14 @@ class Reranker(StoredReranker, BaseEvaluator):
         """
         return cls(**vars(read_reranker(Path(path))), name=f"{RERANKER}:{path}")
 
-    def save(self, path: str | Path) -> None:
-        """Write the reranker to a file, which appears whole or not at all."""
-        write_reranker(self, Path(path))
+    def save(self, path: str | Path, *, overwrite: bool = False) -> None:
+        """Write the reranker to a file, which appears whole or not at all.
+
+        Args:
+            overwrite: also replace a file that was not saved as a reranker, or that was edited since.
+        """
+        with protected("train reranker", Path(path), overwrite=overwrite):
+            write_reranker(self, Path(path))
 
     def as_record(self) -> dict[str, Any]:
         """What a resumed run compares."""

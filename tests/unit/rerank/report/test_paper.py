@@ -149,3 +149,17 @@ def test_the_tables_compile_whatever_the_names(odd_names: Path) -> None:
     command = ["pdflatex", "-interaction=nonstopmode", "-halt-on-error", "-draftmode", "paper.tex"]
     result = subprocess.run(command, cwd=odd_names, capture_output=True, text=True, timeout=120, check=False)
     assert result.returncode == 0, result.stdout
+
+
+@pytest.mark.parametrize("name", ["accuracy.svg", "curves.csv", "table.tex"])
+def test_a_file_that_the_user_edited_is_kept(name: str, tmp_path: Path) -> None:
+    results = quorum.report(samples(30), strategy="maj1"), quorum.compare(samples(30), samples(20), strategy="maj1")
+    for folder, result in zip((tmp_path / "report", tmp_path / "models"), results, strict=True):
+        result.save(folder)
+        result.save(folder)
+        (folder / name).write_text("mine")
+        with pytest.raises(quorum.InputError, match="has changed since"):
+            result.save(folder)
+        assert (folder / name).read_text() == "mine"
+        result.save(folder, overwrite=True)
+        assert (folder / name).read_text() != "mine"
