@@ -2,7 +2,7 @@
 
     python examples/sample_score_rerank.py [GENERATOR EVALUATOR]
 
-The defaults are tiny models that need no download, and know only stories like this one.
+Both default to `local`, which is downloaded once.
 """
 
 import sys
@@ -10,7 +10,7 @@ import sys
 import quorum
 
 QUESTION = "Tom has 3 boxes with 12 pens each. He gives away 5 pens. How many pens does Tom have now?"
-generator, evaluator = sys.argv[1:] or ("embedded", "embedded")
+generator, evaluator = sys.argv[1:] or ("local", "local")
 
 solved = quorum.solve(QUESTION, generator=generator, evaluator=evaluator, n=16, strategy="weighted")
 texts = [candidate.generation for candidate in solved.candidates]

@@ -1,4 +1,4 @@
-"""Real samples of the demo as a generator, which stands in for the embedded one wherever models are loaded by name."""
+"""Real samples of the demo as a generator, which stands in wherever a generator is loaded by name."""
 
 import gzip
 import json
@@ -16,6 +16,8 @@ from quorum.models.base_sampler import BaseSampler
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.selector import Needs, Ranking, Selector, rank_by_confidence, register_selector
 from quorum.server.worker import Models
+
+RECORDED = "http://127.0.0.1:9#recorded"  # never asked
 
 
 @cache
@@ -43,7 +45,7 @@ def rows_of(question: str, n: int) -> list[dict[str, Any]]:
 class Recorded(BaseSampler):
     """Solves the demo's problems with their recorded samples, and answers any other prompt like a fickle judge."""
 
-    name = own_evaluator = "embedded"
+    name = "recorded"
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
         for number, request in enumerate(requests):
@@ -94,4 +96,4 @@ class RecordedModels:
     def __call__(self) -> Models:
         register_selector(Shortest())
         by_name.load_generator = load_recorded
-        return NamedModels("embedded", self.evaluator or "none")()
+        return NamedModels(RECORDED, self.evaluator or "none")()

@@ -3,8 +3,13 @@
 import contextlib
 import re
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import Any
 
+import pytest
+
+from quorum.loading import by_name
+from quorum.models.base_sampler import BaseSampler, SamplerWrapper
 from tests.chat_server import ChatServer
 
 QUESTION = "Tom has 3 boxes with 12 pens each. He gives away 5 pens. How many pens does Tom have now?"
@@ -32,3 +37,25 @@ def without_local(commands: str, url: str) -> str:
     commands = re.sub(r"(quorum (?:solve|serve))(?!.*--generator)", r"\1 --generator local", commands)
     commands = commands.replace("--evaluator local", f"--evaluator verdicts:{url}")
     return commands.replace("--generator local", f"--generator {url}")
+
+
+def replace_local(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let this process load the stand-in where it would load `local`."""
+    generator, evaluator = by_name.load_generator, by_name.load_evaluator
+
+    def load_generator(name: str, **options: Any) -> Any:
+        if name != "local":
+            return generator(name, **options)
+        return _Local(generator(url))
+
+    def load_evaluator(name: str, **options: Any) -> Any:
+        return evaluator(f"verdicts:{url}") if name == "local" else evaluator(name, **options)
+
+    monkeypatch.setattr(by_name, "load_generator", load_generator)
+    monkeypatch.setattr(by_name, "load_evaluator", load_evaluator)
+
+
+@dataclass
+class _Local(SamplerWrapper):
+    inner: BaseSampler
+    own_evaluator = "local"

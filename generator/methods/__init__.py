@@ -6,12 +6,11 @@ To add a method, write a `Method` (see `method.py`) and list it here. `--method`
 
 from quorum.errors import InputError, unknown
 from quorum.generator.methods.aggregate import AGGREGATE
-from quorum.generator.methods.cascade import CASCADE
 from quorum.generator.methods.independent import INDEPENDENT
 from quorum.generator.methods.method import Method
 from quorum.generator.methods.refine import REFINE
 
-METHODS = {method.name: method for method in (INDEPENDENT, AGGREGATE, REFINE, CASCADE)}
+METHODS = {method.name: method for method in (INDEPENDENT, AGGREGATE, REFINE)}
 DEFAULT_ROUNDS, MAX_ROUNDS = 3, 32
 
 
@@ -21,6 +20,8 @@ def find_method(name: str | None, rounds: int | None) -> tuple[Method, int]:
     Raises:
         InputError: there is no such method, or it cannot have that many rounds.
     """
+    if name == "cascade":
+        raise InputError("the cascade was removed, because it lost accuracy and saved no time. Leave out --method.")
     if name is not None and name not in METHODS:
         raise unknown("method", name, METHODS)
     method = METHODS[name or INDEPENDENT.name]

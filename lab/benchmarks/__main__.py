@@ -26,7 +26,7 @@ OUTPUTS = ROOT / "build" / "benchmarks"
 BENCHMARKS = {  # the ends of their commands, by the user's task
     "Grade": ("answers", "rewards", "extraction", "programs"),
     "Report and rerank": ("report", "estimators", "long_samples", "bulk rows", "growth"),
-    "Sample and score": ("engines", "engines --untrained --problems 2", "scoring", "bulk workers"),
+    "Sample and score": ("engines", "engines --untrained --n 64 --max-tokens 300", "scoring", "bulk workers"),
     "Serve": ("server", "streams", "overload", "soak"),
     "Train": ("trl ssft", "trl evaluator", "self_sampling"),
 }

@@ -24,7 +24,6 @@ from quorum import train_reranker
 from quorum.generator.batch import SamplingPlan
 from quorum.generator.sampling import sample_file
 from quorum.models import Completion, Request, SamplingParams
-from quorum.problems.arith import arith_problems
 from quorum.runs.pool import Pool
 from tests.slow_job import BATCH, PLAN, Slow, problems, run_killed
 
@@ -146,14 +145,10 @@ def measure_workers(rounds: int) -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         write_rows(folder / "rows.jsonl", 100_000)
-        with (folder / "problems.jsonl").open("w") as file:
-            file.writelines(row.to_json() + "\n" for row in arith_problems("test", limit=320))
         rerank = ("rerank", folder / "rows.jsonl", "--strategy", "w.rr")
-        sample = ("sample", folder / "problems.jsonl", "--generator", "embedded", "--n", 16, "--max-tokens", 100)
         works: dict[str, Callable[[int, Path], None]] = {
             "an engine that only computes": sample_busy,
             "rerank 100,000 rows": partial(quorum, rerank),
-            "draw 16 samples for 320 problems, embedded": partial(quorum, sample),
         }
         for what, work in works.items():
             outputs: set[bytes] = set()

@@ -2,7 +2,7 @@
 
     python -m lab.benchmarks.bench_engines [--model FOLDER | --untrained] [--dtype bf16] [--vllm] [--server URL]
 
-The default model is the embedded generator. An untrained model is the worst case, because its samples have only their
+The default model is SmolLM2-135M. An untrained model is the worst case, because its samples have only their
 prompts in common. `--vllm` adds vLLM in this process. `--server` compares asking a server through Quorum with asking it
 through a bare client. All use the same prompts and settings; tokens after the end of a text do not count.
 """
@@ -20,7 +20,7 @@ from transformers import AutoModelForCausalLM
 
 from lab.benchmarks.models import random_model
 from lab.benchmarks.timing import options, print_ratio
-from quorum.loading.by_name import EMBEDDED_MODELS, load_generator
+from quorum.loading.by_name import load_generator
 from quorum.models import Request, Sampler, SamplingParams
 from quorum.models.loading import load_model
 from quorum.models.prompts import PromptEncoder, SolutionPrompt
@@ -37,14 +37,14 @@ Sample = Callable[[Sequence[Request], SamplingParams], int]
 def main() -> None:
     args = options(
         __doc__,
-        model=str(EMBEDDED_MODELS / "generator"),
+        model="HuggingFaceTB/SmolLM2-135M",
         untrained=False,
         vllm=False,
         server=None,
-        problems=8,
-        n=64,
+        problems=2,
+        n=16,
         rounds=3,
-        max_tokens=300,
+        max_tokens=100,
         temperature=0.8,
         top_p=1.0,
         dtype="auto",

@@ -6,14 +6,20 @@ Prints processor seconds at three sizes (wall seconds where workers are involved
 through them: 1 means proportional, 0 constant, -1 that twice the size takes half the time.
 """
 
+import atexit
 import random
+import shutil
+import tempfile
 import time
 from collections.abc import Callable, Iterator
+from functools import cache
+from pathlib import Path
 from statistics import median
 
 import numpy as np
 import torch
 
+from lab.benchmarks.bench_engines import save_untrained
 from lab.benchmarks.timing import options
 from quorum.answers import extract_answer
 from quorum.loading.by_name import load_evaluator, load_generator
@@ -95,8 +101,15 @@ def extracting(num_characters: int) -> Callable[[], object]:
     return lambda: [extract_answer(text) for text in texts]
 
 
+@cache
+def untrained_model() -> str:
+    folder = tempfile.mkdtemp()
+    atexit.register(shutil.rmtree, folder)
+    return save_untrained(Path(folder))
+
+
 def sampling(num_problems: int, num_samples: int) -> Callable[[], object]:
-    sampler = load_generator("embedded", device="cpu")
+    sampler = load_generator(untrained_model(), device="cpu")
     prompts = [solution_prompt(row.problem) for row in arith_problems("test", style="fine", limit=num_problems)]
     requests = [Request(prompt, tuple(range(num_samples))) for prompt in prompts]
     return lambda: list(sampler.sample(requests, SamplingParams(temperature=1.0, max_tokens=100)))
@@ -104,7 +117,7 @@ def sampling(num_problems: int, num_samples: int) -> Callable[[], object]:
 
 def scoring(num_solutions: int, num_words: int) -> Callable[[], object]:
     """Random words, the worst case, because the solutions have nothing in common."""
-    evaluator, rng = load_evaluator("embedded", device="cpu"), random.Random(0)
+    evaluator, rng = load_evaluator(untrained_model(), device="cpu"), random.Random(0)
     words = ["apples", "boxes", "times", "and", "so", "has", "2", "17", "=", "+"]
     solutions = [" ".join(rng.choices(words, k=num_words)) for _ in range(num_solutions)]
     problem = next(arith_problems("test", style="fine")).problem

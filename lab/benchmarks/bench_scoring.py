@@ -2,7 +2,7 @@
 
     python -m lab.benchmarks.bench_scoring [--evaluator FOLDER] [--problems 4] [FILE ...]
 
-The default evaluator has the architecture of the embedded one and random weights, which does not affect the time. The
+The default evaluator is a small Llama with random weights, which does not affect the time. The
 candidates come in two sets: texts that have nothing in common, and samples from the given files (by default those that
 ship with Quorum), many of which begin with the same words.
 

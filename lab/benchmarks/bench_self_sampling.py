@@ -1,4 +1,4 @@
-"""What self-sampling adds to a training step, in processor time, for the embedded generator.
+"""What self-sampling adds to a training step, in processor time, for SmolLM2-135M.
 
     python -m lab.benchmarks.bench_self_sampling [--problems 32]
 
@@ -22,7 +22,6 @@ from quorum.generator.self_sampling import train as trainer
 from quorum.generator.self_sampling.exploring import explore, policy
 from quorum.generator.self_sampling.recipe import SelfSamplingRecipe
 from quorum.generator.self_sampling.train import SelfSamplingRun, epoch_steps, prepare
-from quorum.loading.by_name import EMBEDDED_MODELS
 from quorum.problems.arith import arith_problems
 from quorum.programs.pool import worker_pids
 from quorum.training.examples import steps_between
@@ -51,7 +50,7 @@ def recipe(args: argparse.Namespace, folder: Path) -> SelfSamplingRecipe:
     path = folder / "train.jsonl"
     path.write_text("".join(row.to_json() + "\n" for row in arith_problems("train", limit=512)))
     fields = {
-        "model": {"from": str(EMBEDDED_MODELS / "generator"), "attention": "eager"},
+        "model": {"from": "HuggingFaceTB/SmolLM2-135M", "attention": "eager"},
         "data": {"path": str(path)},
         "batch": {"problems": args.problems},
         "sampling": {"num_samples": args.samples, "max_tokens": args.max_tokens},

@@ -10,6 +10,7 @@ from typing import Any, ClassVar
 
 from quorum.errors import InputError, explained_imports
 from quorum.loading import by_name as load
+from quorum.loading.local import LOCAL
 from quorum.loading.solving import LoadedModels, check_options, load_models, named_evaluator
 from quorum.models import Evaluator, Sampler
 from quorum.models.base_evaluator import as_evaluator
@@ -28,16 +29,16 @@ class Solver(SolverOptions):
     Several threads may use one solver. In-process models then work on one problem at a time, hosted ones on several.
 
     Attributes:
-        generator: `local`, a small open model that is downloaded once; `embedded`, a demonstration model; a model
-            folder; a model on the Hugging Face hub; `URL#MODEL`, any OpenAI-compatible server; or an engine object.
+        generator: `local`, a small open model that is downloaded once; a model folder; a model on the Hugging Face
+            hub; `URL#MODEL`, any OpenAI-compatible server; or an engine object.
         evaluator: the same, `verdicts:MODEL` or `compare:MODEL` to ask any generator, a reranker or its file, or
-            `none` for the majority vote. By default, only `local` and `embedded` score their samples.
+            `none` for the majority vote. By default, only `local` scores its samples.
         policy, last_number: how answers are read and compared; see `quorum.answers.Policy` and `quorum.extract`.
 
     The other keyword arguments are the options of `quorum solve`, such as `n`, `temperature`, `strategy` and `stop`.
     """
 
-    generator: str | Sampler = load.EMBEDDED
+    generator: str | Sampler = LOCAL
     evaluator: str | Evaluator | None = None
     _shows_token_probs: ClassVar[bool] = True
     _lock: Lock = field(default_factory=Lock, init=False, repr=False)
@@ -79,7 +80,7 @@ class Solver(SolverOptions):
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """What users should know about the models, such as that they are a demonstration. Loads the models."""
+        """What users should know about the models, such as that scores are not calibrated. Loads the models."""
         return self._loaded[1].notes
 
     @cached_property
@@ -123,7 +124,7 @@ def first_lines(of: Solver) -> list[str]:
 def solve(
     question: str,
     *,
-    generator: str | Sampler = load.EMBEDDED,
+    generator: str | Sampler = LOCAL,
     evaluator: str | Evaluator | None = None,
     n: int | None = None,
     prompt: str | None = None,

@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 WHAT_THE_SAMPLES_ARE = (
     "Solutions to GSM8K problems by Qwen2.5-Coder-0.5B-Instruct (4-bit weights), scored by a probe of the same model."
 )
-QUESTION = "Tom has 3 boxes with 12 pens each. He gives away 5 pens. How many pens does Tom have now?"
 START_S = 120.0
 STRATEGY = "w.rr.majk"
 Post = Callable[[str, dict[str, Any]], dict[str, Any]]
@@ -42,7 +41,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
-    from quorum.loading.by_name import has_embedded
     from quorum.samples.write import atomic_file
 
     if args.rows is not None:
@@ -58,7 +56,7 @@ def run(args: argparse.Namespace) -> int:
     print(inert(f"wrote {args.output / 'report.html'} and three more files"), file=sys.stderr)
     if installed_version("uvicorn") is None:
         print(inert(f"\nThe rest of the demo asks the server. To add it, run: {install_command('serve')}"))
-    elif has_embedded("generator"):
+    else:
         with _server() as post:
             _show_reranking(report.samples.graded.problems, post)
             _show_solving(post)
@@ -92,15 +90,25 @@ def _show_reranking(problems: Sequence["GradedProblem"], post: Post) -> None:
 
 
 def _show_solving(post: Post) -> None:
-    reply = post("/solve", {"question": QUESTION})
-    shown = {name: reply[name] for name in ("answer", "solution", "confidence", "confidence_kind", "strategy")}
-    print(f"\n# POST /solve\n\n{json.dumps({'question': QUESTION})}\n\n{json.dumps(shown, indent=2)}")
-    print("\nThis ran the tiny models that ship with Quorum, which know only arithmetic and stories like this one.")
+    from quorum.demo.replay import recording
+
+    recorded = recording()
+    body = {"question": recorded["problem"]}
+    reply = post("/solve", body)
+    shown = {name: reply[name] for name in ("answer", "confidence", "confidence_kind", "strategy")}
+    print(f"\n# POST /solve: a replay\n\n{json.dumps(body)}\n\n{json.dumps(shown, indent=2)}\n")
+    written = " and ".join(str(quorum.extract(sample["text"])) for sample in recorded["samples"])
+    explanation = (
+        f"No model ran: the server replayed what {recorded['model']}, called `local`, wrote for this question. Its "
+        f"samples say {written}. Quorum corrected their arithmetic, and they then agree on {reply['answer']}. The "
+        f"right answer is {recorded['expected_answer']}. This question was picked to show that."
+    )
+    print(textwrap.fill(explanation, 100))
 
 
 @contextmanager
 def _server() -> Iterator[Post]:
-    """Run `quorum serve` on a free port, in a process that ends with this one."""
+    """Run the server with the replay on a free port, in a process that ends with this one."""
     from urllib.request import ProxyHandler, Request, build_opener
 
     from quorum.runs.children import start_child
@@ -135,9 +143,10 @@ def _server() -> Iterator[Post]:
 
 
 def _serve(port: int) -> None:
-    from quorum.commands import serve
+    from quorum.demo.replay import replayed_models
+    from quorum.server import app
+    from quorum.server.settings import ServeSettings
 
     os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stderr.fileno())  # its log
-    parser = argparse.ArgumentParser()
-    serve.add_arguments(parser)
-    serve.run(parser.parse_args(["--port", str(port), "--set", "history.enabled=false"]))
+    settings = ServeSettings(port=port)
+    app.serve(app.create_app(settings, replayed_models), settings)

@@ -6,12 +6,13 @@ from pathlib import Path
 from typing import Any, get_args
 
 from quorum.commands.options import add_option, amount, json_object, positive, seed, share
+from quorum.loading.local import LOCAL
 from quorum.models.names import AND
 from quorum.models.options import GeneratorOptions, Precision
 from quorum.solving.options import OPTIONS
 from quorum.types import Solutions
 
-MODEL_HELP = "model folder, Hugging Face name, URL#MODEL of a server, or embedded"
+MODEL_HELP = "model folder, Hugging Face name, or URL#MODEL of a server"
 LOCAL_HELP = "local downloads a small open model once, and runs it on this machine"
 GGUF_HELP = "FILE.gguf and OWNER/NAME-GGUF:QUANT run in llama.cpp"
 ASKING_HELP = "verdicts:MODEL, compare:MODEL, programs:MODEL and claims:MODEL (not measured) ask any generator"
@@ -31,10 +32,9 @@ class _AddModel(argparse.Action):
 
 
 def add_generator_argument(parser: argparse.ArgumentParser, *, default: str | None = None, required: bool) -> None:
-    shown = f" (default: {default or 'embedded'})" if not required else ""
+    shown = f" (default: {default or LOCAL})" if not required else ""
     parser.add_argument(
         "--generator",
-        "--model",
         action=_AddModel,
         default=default,
         required=required,
@@ -75,8 +75,8 @@ def add_solving_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--evaluator",
         metavar="MODEL",
-        help=f"the same, a reranker's file, or none for the majority vote; {ASKING_HELP} (default: local and "
-        "embedded with those generators, otherwise none)",
+        help=f"the same, a reranker's file, or none for the majority vote; {ASKING_HELP} (default: local for that "
+        "generator, otherwise none)",
     )
     add_sampling_arguments(parser, n=None)
     _add_options(parser.add_argument_group("choosing"))

@@ -101,11 +101,6 @@ def run(args: argparse.Namespace) -> int:
     check_option("--device", args.device, args.generator)
     check_method(args.method, args.rounds, run_code=args.run_code)
     method, num_rounds = find_method(args.method, args.rounds)
-    if method.first_stage is not None:
-        raise InputError(
-            f"the {method.name} chooses an answer, and keeps no fixed number of samples. Use `quorum solve --input "
-            f"FILE --method {method.name}`, or sample programs with --solutions programs."
-        )
     part = chunk(args)
     output = chunk_output(args.output, part)
     check_file(output)
@@ -179,7 +174,7 @@ def _command(args: argparse.Namespace, options: "GeneratorOptions") -> dict[str,
     from quorum.problems.templates import PROMPTS
 
     def absolute(name: str) -> str:
-        return os.path.abspath(name) if name != "embedded" and name not in PROMPTS and os.path.exists(name) else name
+        return os.path.abspath(name) if name not in PROMPTS and os.path.exists(name) else name
 
     sampling = options.model_dump(exclude_none=True)
     sampling |= {} if options.prompt is None else {"prompt": absolute(options.prompt)}

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from quorum.problems import ProblemRow
     from quorum.runs.shards import Shards
     from quorum.solving.events import Solved
-    from quorum.solving.result import Solution
+    from quorum.solving.result import SolvedProblem
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -95,7 +95,7 @@ def _configured(args: argparse.Namespace) -> dict[str, Any]:
 
 
 def _began_as_text(args: argparse.Namespace) -> bool:
-    """Whether this resumes a run of version 0.1, which wrote text without --json whatever the file's name."""
+    """Whether an interrupted run has recorded that it writes text. It is then finished as text, whatever its name."""
     from quorum.runs.shards import unfinished_settings
 
     return args.input is not None and not args.overwrite and unfinished_settings(args.output).get("json") is False
@@ -266,7 +266,7 @@ def _solved(solver: "Solver", row: "ProblemRow", shards: "Shards | None") -> "So
     return solved
 
 
-def _is_correct(row: "ProblemRow", solution: "Solution", solver: "Solver") -> bool | None:
+def _is_correct(row: "ProblemRow", solution: "SolvedProblem", solver: "Solver") -> bool | None:
     """Whether the answer is the expected one; None if there is no answer or none is expected."""
     from quorum.answers import is_correct
     from quorum.programs.solutions import is_program, read_answer
@@ -278,7 +278,7 @@ def _is_correct(row: "ProblemRow", solution: "Solution", solver: "Solver") -> bo
     return is_correct(answer, problem=row.problem, expected=row.expected_answer, policy=solver.policy)
 
 
-def _record(row: "ProblemRow", solution: "Solution", is_correct: bool | None, solver: "Solver") -> str:
+def _record(row: "ProblemRow", solution: "SolvedProblem", is_correct: bool | None, solver: "Solver") -> str:
     """The problem and its solution as JSON. What people look at first are the first columns of a table."""
     fields = {"id": row.id, "problem": row.problem, "answer": solution.answer, "correct": is_correct}
     if row.expected_answer is not None:
@@ -288,7 +288,7 @@ def _record(row: "ProblemRow", solution: "Solution", is_correct: bool | None, so
     return json.dumps({**fields, **solution.as_dict()}, ensure_ascii=False)
 
 
-def _line(row: "ProblemRow", solution: "Solution", is_correct: bool | None) -> str:
+def _line(row: "ProblemRow", solution: "SolvedProblem", is_correct: bool | None) -> str:
     verdict = {True: "correct", False: f"wrong, expected {row.expected_answer}", None: ""}[is_correct]
     answer = f"no answer: {solution.reason}" if solution.abstained else solution.answer or solution.solution or ""
     confidence = "" if solution.confidence is None else f"{solution.confidence:.2f}"

@@ -1,6 +1,6 @@
 """Turn the names of models into engines.
 
-A name is `embedded`, `local`, a model folder, a model on the Hugging Face hub, `vllm:MODEL` with any `,option=value`
+A name is `local`, a model folder, a model on the Hugging Face hub, `vllm:MODEL` with any `,option=value`
 after it, or `URL#MODEL` for a server, with or without `openai:` before it. An evaluator can also be `verdicts:`,
 `programs:` or `compare:` followed by any of these, `last:`, `min:`, `mean:` or `prod:` followed by a process reward
 model, or the file of a reranker. A generator can also be a GGUF file, `OWNER/NAME-GGUF:QUANT` on the hub, or several
@@ -9,7 +9,6 @@ models joined by ` + `. Each function imports only what its kind of model needs,
 
 import difflib
 import re
-from importlib.resources import files
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -44,12 +43,10 @@ from quorum.samples.rows import STEP_SCORES, StepScore
 if TYPE_CHECKING:
     from quorum.models.openai_engine import OpenAIEngine
 
-EMBEDDED = "embedded"
 REMOTE = ("openai:", "http://", "https://")
 MAX_COPIED = 1_000_000_000  # parameters
 _HOST_AND_PORT = re.compile(r"[\w.-]+:\d+(?=$|[/#,])")
 _OLLAMA_NAME = re.compile(r"(?:[\w.-]+/)*[\w.-]+:[\w.-]+")  # such as qwen3:8b and qwen2.5:1.5b
-EMBEDDED_MODELS = Path(str(files("quorum.embedded")))  # a folder for each kind of model
 
 
 def load_generator(
@@ -59,8 +56,7 @@ def load_generator(
 
     Args:
         name: see the top of this file.
-        device: a PyTorch device, such as cuda:1; None for a CUDA GPU, if any. Ignored by servers, vLLM and the
-            embedded models.
+        device: a PyTorch device, such as cuda:1; None for a CUDA GPU, if any. Ignored by servers and vLLM.
         precision: of weights and computation; None for that of the saved weights, if the processor supports it.
         chat: whether prompts go through the chat template; None if there is one, or as the model's card says.
 
@@ -76,10 +72,6 @@ def load_generator(
     if _is_served(name):
         return _remote(name, chat=chat)
     path = _path(name, "generator")
-    if name == EMBEDDED:
-        from quorum.embedded.engines import EmbeddedGenerators
-
-        return EmbeddedGenerators.load(EMBEDDED_MODELS)
     if name.startswith(VLLM):
         from quorum.models.vllm_engine import VllmEngine
 
@@ -137,14 +129,10 @@ def load_evaluator(
         return load_activated(
             Path(path), device=device, precision=precision, calibrated=calibrated, generator=generator
         )
-    if name != EMBEDDED and not name.startswith(VLLM):
+    if not name.startswith(VLLM):
         return _loaded(path, device=device, precision=precision, calibrated=calibrated, step_score=step_score)
     if step_score is not None:
         raise no_steps(step_score, name)
-    if name == EMBEDDED:
-        from quorum.embedded.engines import EmbeddedEvaluators
-
-        return EmbeddedEvaluators.load(EMBEDDED_MODELS, calibrated=calibrated)
     _check_writes(path)
 
     from quorum.evaluator.calibration import calibration_of
@@ -323,29 +311,25 @@ def has_local() -> bool:
 def check_option(option: str, value: str | None, *names: str | None) -> None:
     """Check that an option for models in PyTorch, if given, affects one of the named models.
 
-    Servers and vLLM choose device and precision themselves. The embedded models run in fp32 on the CPU.
+    Servers and vLLM choose device and precision themselves.
 
     Raises:
         InputError: it affects none of them.
     """
     models = [name for name in names if name is not None]
-    if value is not None and not any(
-        value in ("cpu", "fp32") if asked_model(name) == EMBEDDED else _runs_here(name) for name in models
-    ):
+    if value is not None and not any(map(_runs_here, models)):
         raise InputError(f"{option} {value} has no effect on {' and '.join(map(recorded_name, models))}. Remove it.")
 
 
 def precision_for(name: str, precision: Precision | None) -> Precision | None:
     """The precision if the model takes one, else None. For an option that applies to several models."""
-    return precision if _runs_here(name) and asked_model(name) != EMBEDDED else None
+    return precision if _runs_here(name) else None
 
 
 def precision_of(name: str, asked: Precision | None, *, device: str | None = None) -> Precision | None:
     """The precision that an evaluator computes in; None if its weights, a server or vLLM choose it."""
     if asked is not None or not _runs_here(name) or asks_generator(name):
         return asked
-    if asked_model(name) == EMBEDDED:
-        return "fp32"
     from quorum.models.loading import evaluator_precision
 
     return evaluator_precision(_language_model(name), device)
@@ -393,7 +377,7 @@ def evaluator_notes(evaluator: BaseEvaluator) -> tuple[str, ...]:
 
 
 def model_card(name: str, kind: Kind) -> ModelCard | None:
-    """The card of an embedded model or a model folder, if it has one."""
+    """The card of a model folder, if it has one."""
     folder = model_folder(name, kind)
     return None if folder is None else read_card(folder)
 
@@ -419,13 +403,13 @@ def model_folder(name: str, kind: Kind) -> Path | None:
         _check_gguf(name, kind)
     if _is_served(name):
         return None
-    if name == EMBEDDED and not has_embedded(kind):
-        raise InputError(f"this installation has no embedded {kind}. Name a model with --{kind}.")
-    folder = existing_folder(str(EMBEDDED_MODELS / kind) if name == EMBEDDED else split_vllm(name)[0], kind)
+    if name == "embedded" and not Path(name).exists():
+        raise InputError(f"the embedded toy models were removed. Use --{kind} {LOCAL}, a small open model.")
+    folder = existing_folder(split_vllm(name)[0], kind)
     if folder is not None:
         check_kind(folder, kind)
-    elif difflib.get_close_matches(name, [EMBEDDED], cutoff=0.8):
-        raise InputError(f"there is no model {name!r}. Did you mean {EMBEDDED}?")
+    elif difflib.get_close_matches(name, [LOCAL], cutoff=0.8):
+        raise InputError(f"there is no model {name!r}. Did you mean {LOCAL}?")
     elif _HOST_AND_PORT.match(name):
         raise InputError(f"there is no model {name!r}. For a server, write http://{name}")
     elif _OLLAMA_NAME.fullmatch(name) and not name.startswith(VLLM):
@@ -442,11 +426,6 @@ def _check_gguf(name: str, kind: Kind) -> None:
         )
     if (path := gguf_path(name)) is not None:
         read_gguf(path)
-
-
-def has_embedded(kind: Kind) -> bool:
-    """Whether a model of this kind ships with Quorum."""
-    return (EMBEDDED_MODELS / kind).is_dir()
 
 
 def model_digest(name: str, kind: Kind) -> str | None:
@@ -472,8 +451,6 @@ def engine_name(name: str, kind: Kind) -> str:
         return f"{step_score}:{engine_name(name, kind)}"
     if len(names := members(name)) > 1:
         return AND.join(engine_name(one, kind) for one in names)
-    if name == EMBEDDED:
-        return name
     if is_gguf(name):
         from quorum.models.llama_cpp.hub import gguf_model
 

@@ -3,8 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from quorum.embedded.familiar import PHRASES, is_learned_story, read_phrases
-from quorum.loading.by_name import EMBEDDED, EMBEDDED_MODELS, is_model, load_evaluator, model_card
+from quorum.loading.by_name import is_model, load_evaluator, model_card
 from quorum.models import Evaluator
 from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.names import COMPARE
@@ -25,15 +24,9 @@ def load_calibrations(evaluator: str | Evaluator | None) -> dict[str, Calibratio
             choice.k,
             choice.confidence,
             {t.risk: t.min_confidence for t in choice.thresholds},
-            covers=_is_story if evaluator == EMBEDDED else None,
         )
         for name, choice in (stored.choices if stored else {}).items()
     }
-
-
-def _is_story(question: str) -> bool:
-    """The embedded evaluator was calibrated on stories, and beat the vote only there."""
-    return is_learned_story(question, read_phrases(EMBEDDED_MODELS / "generator" / PHRASES))
 
 
 @dataclass(frozen=True)

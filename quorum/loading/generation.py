@@ -7,7 +7,7 @@ from typing import Any
 
 from quorum.config import check_recipe
 from quorum.errors import InputError
-from quorum.loading.by_name import EMBEDDED, model_card, model_folder, uses_http
+from quorum.loading.by_name import model_card, model_folder, uses_http
 from quorum.loading.chat_templates import chat_template, warn_if_turns_never_end
 from quorum.loading.local import LOCAL_SAMPLING, is_local
 from quorum.models import Sampler, SamplingParams
@@ -22,7 +22,6 @@ from quorum.problems.templates import PROMPTS
 DEFAULTS = {"temperature": 0.6, "top_p": 0.95}  # if neither the user nor the model sets them
 DEFAULTS_FILE = "generation_config.json"
 FROM_FILE = {"temperature": 1.0, "top_p": 1.0, "top_k": 0, "min_p": 0.0}  # for fields that the file leaves out
-NOT_EMBEDDED = ("prompt", "solutions", "system", "chat", "min_p", "presence_penalty", "extra_body")
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,12 +51,9 @@ def generation(model: str | Sampler, options: GeneratorOptions) -> Generation:
         options: the user's options.
 
     Raises:
-        InputError: there is no such model or prompt, or the embedded generator does not have an option.
+        InputError: there is no such model or prompt.
     """
     name = model if isinstance(model, str) else None
-    for option in NOT_EMBEDDED if name is not None and EMBEDDED in members(name) else ():
-        if getattr(options, option):
-            raise InputError(f"the embedded generator has no option `{option}`. Remove it, or name another model.")
     card = None if name is None else model_card(name, "generator")
     several = [] if name is None else members(name)
     prompt = solution_prompt_of(card, options) if len(several) < 2 else _shared_prompt(several, options)

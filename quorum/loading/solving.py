@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from quorum.generator.methods import find_method
 from quorum.loading import by_name as load
 from quorum.loading.calibration import before_loading, load_calibrations
 from quorum.loading.generation import Generation, generation, generator_options
@@ -18,18 +17,16 @@ from quorum.solving.options import NONE, SolverOptions
 
 @dataclass(frozen=True)
 class _UnloadedGenerator(BaseSampler):
-    """Stands for a generator that is still a name. The two models that come with Quorum bring their evaluators."""
+    """Stands for a generator that is still a name. `local` brings its evaluator."""
 
     name: str
 
     @property
     def chat(self) -> bool:
-        return self.name != load.EMBEDDED
+        return True
 
     @property
     def own_evaluator(self) -> str | None:
-        if self.name == load.EMBEDDED and load.has_embedded("evaluator"):
-            return load.EMBEDDED
         return LOCAL if is_local(self.name) else None
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
@@ -98,8 +95,6 @@ def load_models(
         sampler = load.load_generator(generator, device=options.device, precision=precision, chat=options.chat)
     else:
         sampler = as_sampler(generator)
-    if find_method(options.method, None)[0].first_stage is not None:
-        sampler.keep_caches()  # or the two stages would overwrite each other's prompts
 
     def load_evaluator(name: str) -> tuple[BaseEvaluator, Calibrations]:
         precision = load.precision_for(name, options.precision)

@@ -8,7 +8,7 @@ from functools import cache, partial
 from typing import Any, TypeVar
 
 from quorum.errors import QuorumError
-from quorum.loading.by_name import EMBEDDED, asked_model, is_model, load_evaluator, load_generator, uses_http
+from quorum.loading.by_name import is_model, load_evaluator, load_generator, uses_http
 from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.base_sampler import BaseSampler, SamplerWrapper
 from quorum.models.evaluator_wrapper import EvaluatorWrapper
@@ -93,7 +93,7 @@ def worker_pool(workers: int, *, model: str | None, device: str | None) -> Pool:
 
 def needs_device(model: str) -> bool:
     """Whether a model runs in PyTorch or vLLM on this machine."""
-    return is_model(model) and not uses_http(model) and asked_model(model) != EMBEDDED
+    return is_model(model) and not uses_http(model)
 
 
 def preferring_vllm(model: str, options: Mapping[str, Any] | bool | None) -> str | None:

@@ -61,10 +61,6 @@ class BaseSampler(ABC):
         """The length at which samples are cut off; None if only the context limits them."""
         return params.token_limit(is_chat=self.chat, reasons=self.does_reason(params, system=system))
 
-    def declines(self, question: str) -> str | None:
-        """Why the model cannot solve a question; None if it may."""
-        return None
-
     # How it samples.
 
     @property
@@ -174,9 +170,6 @@ class SamplerWrapper(BaseSampler):
     def token_limit(self, params: SamplingParams, *, system: str | None = None) -> int | None:
         return self.inner.token_limit(params, system=system)
 
-    def declines(self, question: str) -> str | None:
-        return self.inner.declines(question)
-
     @property
     def has_slots(self) -> bool:
         return self.inner.has_slots
@@ -242,10 +235,6 @@ class _OwnSampler(BaseSampler):
 
     def does_reason(self, params: SamplingParams, *, system: str | None = None) -> bool:
         return bool(getattr(self._own, "reasons", False))
-
-    def declines(self, question: str) -> str | None:
-        declines = getattr(self._own, "declines", None)
-        return None if declines is None else declines(question)
 
 
 def as_sampler(sampler: Sampler) -> BaseSampler:

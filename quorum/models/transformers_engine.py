@@ -172,15 +172,6 @@ class TransformersEngine(BaseSampler):
         return self._encoder.chat
 
     @property
-    def is_on_cpu(self) -> bool:
-        return self._loaded.device.type == "cpu"
-
-    @property
-    def reasons(self) -> bool:
-        """Whether the model thinks before it answers, unless a request says otherwise."""
-        return self.does_reason(SamplingParams())
-
-    @property
     def torch_model(self) -> Any:
         return self._loaded.model
 
@@ -191,7 +182,7 @@ class TransformersEngine(BaseSampler):
     @property
     def is_slow(self) -> bool:
         """Judged by the model's size instead of a trial, so that a command gives the same answer on a busy machine."""
-        return self.is_on_cpu and self.model.num_parameters() >= MIN_SLOW_PARAMETERS
+        return self._loaded.device.type == "cpu" and self.model.num_parameters() >= MIN_SLOW_PARAMETERS
 
     def does_reason(self, params: SamplingParams, *, system: str | None = None) -> bool:
         return self._encoder.does_reason(params, system=system)

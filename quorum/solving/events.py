@@ -57,7 +57,7 @@ class RaceStanding:
 
 @dataclass(frozen=True, slots=True)
 class SampleCancelled:
-    """This sample does not count: the stopping rule was met, or it is a program of a cascade that goes on in words.
+    """This sample does not count, because the stopping rule was met.
 
     Most were still running. A rule with a guarantee also drops samples that have arrived before their turn.
 

@@ -6,7 +6,7 @@ import threading
 import time
 from typing import Self, TextIO
 
-from quorum.solving.events import Event, SampleCancelled, SampleDrawn, SamplesClustered, StageStarted, sample_line
+from quorum.solving.events import Event, SampleCancelled, SampleDrawn, SamplesClustered, sample_line
 from quorum.terminal import inert
 
 MAX_LINES = 8
@@ -47,8 +47,6 @@ class LiveSamples:
                 self._finished.append(inert(sample_line(event)))
             elif isinstance(event, SampleCancelled):
                 self._running.pop(event.sample, None)
-            elif isinstance(event, StageStarted):
-                self._doing = f"sampling {event.stage}"
             elif isinstance(event, SamplesClustered):
                 self._doing = "scoring"
 

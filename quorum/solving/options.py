@@ -49,9 +49,8 @@ class SolverOptions:
     method: str | None = option(
         None,
         "methods",
-        "independent samples; cascade, which tries short programs first; aggregate, in which each "
-        "new solution reads several earlier ones; or refine, in which the best ones are rewritten with the "
-        "evaluator's critiques (default: independent)",
+        "independent samples; aggregate, in which each new solution reads several earlier ones; or refine, in which "
+        "the best ones are rewritten with the evaluator's critiques (default: independent)",
         metavar="NAME",
     )
     rounds: PositiveInt | None = option(

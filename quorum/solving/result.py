@@ -26,7 +26,7 @@ class Usage:
         completion_tokens: generated tokens, over all samples, cancelled ones included.
         evaluator_tokens: tokens read by the evaluator; 0 without one.
         reasoning_tokens: the part of `completion_tokens` spent on reasoning, if known.
-        num_cancelled: samples that a stopping rule or the cascade started and did not count.
+        num_cancelled: samples that a stopping rule started and did not count.
         cancelled_tokens: their part of `completion_tokens`.
         is_estimated: whether some tokens are estimated, because a server does not count those of cancelled samples.
         sent_prompt_tokens: the prompt's tokens for each sample that sent it, cancelled ones included.
@@ -56,9 +56,9 @@ class Timings:
     rerank_s: float
 
 
-@dataclass(frozen=True, slots=True)
-class Solution:
-    """The fields of a `SolvedProblem`, whose released base class this is.
+@dataclass(frozen=True, slots=True, repr=False)
+class SolvedProblem:
+    """The chosen answer to a problem, and everything it was chosen from. Prints like `quorum solve`.
 
     Attributes:
         answer: None if `abstained`, or if a method with rounds solved a problem without a final answer.
@@ -128,10 +128,6 @@ class Solution:
             **correction_fields(self._chosen),
         }
 
-
-class SolvedProblem(Solution):
-    """The chosen answer to a problem, and everything it was chosen from. Prints like `quorum solve`."""
-
     def __repr__(self) -> str:
         return solution_text(self)
 
@@ -163,14 +159,14 @@ MAX_CLUSTERS = 8  # shown in the table
 ANSWER_WIDTH = 28
 
 
-def solution_text(solution: Solution) -> str:
+def solution_text(solution: SolvedProblem) -> str:
     """The solution as text without control characters."""
     parts = [_answers_table(solution), _answer(solution), _reasons(solution), _cost(solution)]
     parts += [f"Note: {note}" if " run: " in note else textwrap.fill(f"Note: {note}", 100) for note in solution.notes]
     return inert("\n\n".join(part for part in parts if part))
 
 
-def _answers_table(solution: Solution) -> str:
+def _answers_table(solution: SolvedProblem) -> str:
     """One line per cluster. Small clusters after the eighth are only counted, unless one was chosen."""
     if not solution.clusters:
         return ""
@@ -185,7 +181,7 @@ def _answers_table(solution: Solution) -> str:
     return "\n".join(lines)
 
 
-def _row(cluster: Cluster, solution: Solution) -> str:
+def _row(cluster: Cluster, solution: SolvedProblem) -> str:
     score_sum = f"{cluster.score_sum:.2f}" if cluster.scores else "-"
     best = "-" if cluster.score_max is None else f"{cluster.score_max:.3f}"
     line = f"  {short_answer(cluster.answer):<{ANSWER_WIDTH}}  {len(cluster):>5}  {score_sum:>9}  {best:>10}"
@@ -194,7 +190,7 @@ def _row(cluster: Cluster, solution: Solution) -> str:
     return line + (" (withheld)" if solution.abstained else " (chosen)")
 
 
-def _answer(solution: Solution) -> str:
+def _answer(solution: SolvedProblem) -> str:
     if solution.abstained:
         return f"No answer: {solution.reason}."
     text = textwrap.indent((solution.solution or "").strip(), "    ")
@@ -202,7 +198,7 @@ def _answer(solution: Solution) -> str:
     return f"{answer}Solution (sample {solution.sample}):\n{text}"
 
 
-def _reasons(solution: Solution) -> str:
+def _reasons(solution: SolvedProblem) -> str:
     if solution.confidence is None:
         return ""
     description = solution.description or meaning(solution.strategy, 0, solution.parameter)
@@ -218,7 +214,7 @@ def _reasons(solution: Solution) -> str:
     return "\n".join(lines)
 
 
-def _cost(solution: Solution) -> str:
+def _cost(solution: SolvedProblem) -> str:
     usage, timings = solution.usage, solution.timings
     about = "about " if usage.is_estimated else ""
     parts = [counted(usage.num_samples, "sample"), f"{about}{usage.completion_tokens:,} tokens generated"]

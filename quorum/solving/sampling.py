@@ -37,7 +37,6 @@ class Sampling:
         completions: those that count, failed ones included, by sample index.
         candidates: the same with their answers.
         cancelled: samples that were started and do not count, finished or not.
-        discarded: the samples of a method's first stage. Their usage counts like that of cancelled samples.
         error: why the engine failed.
         stopped: why the stopping rule ended the sampling.
     """
@@ -55,30 +54,12 @@ class Sampling:
         self.completions: dict[int, Completion] = {}
         self.candidates: dict[int, Candidate] = {}
         self.cancelled: list[Completion] = []
-        self.discarded: list[Completion] = []
         self.error: QuorumError | None = None
         self.stopped: Reason | None = None
 
     def all_at_once(self, samples: range) -> Iterator[Event]:
         for completion in self._draw(samples):
             yield self._keep(completion)
-
-    def until(self, samples: range, is_over: Callable[[], bool]) -> Iterator[Event]:
-        """Like `all_at_once`, but cancel the running samples once they cannot matter, if the engine can."""
-        if not self._sampler.has_slots:
-            yield from self.all_at_once(samples)
-            return
-        slots = Slots(len(samples))
-        try:
-            for completion in self._draw(samples, slots):
-                if slots.is_cancelled:
-                    self.cancelled.append(completion)
-                    continue
-                yield self._keep(completion)
-                if is_over():
-                    slots.cancel()
-        finally:
-            slots.cancel()
 
     def later_round(
         self, number: int, requests: Sequence[Request], parents: Sequence[tuple[int, ...]]
@@ -137,8 +118,7 @@ class Sampling:
         drawn = [
             completion for _, completion in sorted(self.completions.items()) if completion.finish_reason != "error"
         ]
-        cancelled = self.discarded + self.cancelled
-        paid, prompt_tokens = drawn + cancelled, drawn[0].num_prompt_tokens
+        paid, prompt_tokens = drawn + self.cancelled, drawn[0].num_prompt_tokens
         return Usage(
             num_samples=len(drawn),
             prompt_tokens=prompt_tokens,
@@ -146,8 +126,8 @@ class Sampling:
             evaluator_tokens=scorer.num_tokens,
             evaluator_calls=scorer.num_calls,
             reasoning_tokens=sum(completion.num_reasoning_tokens or 0 for completion in paid),
-            num_cancelled=len(cancelled),
-            cancelled_tokens=sum(completion.num_tokens for completion in cancelled),
+            num_cancelled=len(self.cancelled),
+            cancelled_tokens=sum(completion.num_tokens for completion in self.cancelled),
             is_estimated=any(completion.is_estimated for completion in paid),
             sent_prompt_tokens=sum(c.num_prompt_tokens or prompt_tokens for c in paid if not c.is_prompt_shared)
             + sum(c.num_reread_tokens for c in paid),

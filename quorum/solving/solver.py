@@ -17,10 +17,9 @@ from quorum.answers.policy import Policy
 from quorum.arithmetic.notation import in_model_notation, notation_note
 from quorum.errors import InputError, QuorumError
 from quorum.generator.methods import find_method
-from quorum.generator.methods.method import FirstStage, Method
+from quorum.generator.methods.method import Method
 from quorum.generator.methods.python import WithPython
 from quorum.generator.rounds import Rounds, readable
-from quorum.installation import REAL_MODEL_NOTE, local_model_command
 from quorum.models import Completion, Evaluator, Sampler, SamplingParams
 from quorum.models.base_evaluator import as_evaluator
 from quorum.models.base_sampler import as_sampler
@@ -42,7 +41,6 @@ from quorum.reranking.strategies import VOTE
 from quorum.seeds import sample_seed
 from quorum.solving.conversation import ChatVote, Conversation
 from quorum.solving.events import Event, SamplesClustered, SampleScored, Solved
-from quorum.solving.first_stage import LAST_STAGE, StageRun
 from quorum.solving.notes import (
     NEVER_DECIDED,
     STOPPED_BY_VOTES,
@@ -56,7 +54,7 @@ from quorum.solving.notes import (
 )
 from quorum.solving.online_vote import OnlineVote
 from quorum.solving.options import NONE, SolverOptions, shared_options
-from quorum.solving.result import SolvedProblem, Timings, Usage, solved_problem
+from quorum.solving.result import SolvedProblem, Timings, solved_problem
 from quorum.solving.sampling import Sampling, as_candidate
 from quorum.types import Candidate, Problem
 
@@ -151,16 +149,13 @@ class ProblemSolver:
         _check(options)
         sampler, evaluator = as_sampler(sampler), as_evaluator(evaluator)
         method, num_rounds = find_method(options.method, options.rounds)
-        # A chat expects a reply in words, and at temperature 0 the samples of a first stage would always agree.
-        if options.conversation is not None or options.params.temperature == 0:
-            method = replace(method, first_stage=None)
         check_method(method, num_rounds, options=options, stop=options.stop)
         if options.run_code:
             options = replace(options, prompt=options.prompt.for_python())
         is_reranked = isinstance(evaluator, CandidateEvaluator | HasSelector) or options.strategy in SELECTORS
         if not options.shows_token_probs and not is_reranked:
             options = replace(options, params=replace(options.params, num_alternatives=0))
-        self._sampler, self._evaluator, self._options, self._method = sampler, evaluator, options, method
+        self._sampler, self._evaluator, self._options = sampler, evaluator, options
         self._writer = WithPython(sampler) if options.run_code else sampler
         self._rounds = Rounds(
             n=options.num_samples, method=method, num_rounds=num_rounds, seed=options.seed, policy=options.policy
@@ -197,8 +192,7 @@ class ProblemSolver:
 
         Yields a `SampleDrawn` for each sample in order of arrival, `SamplesClustered`, a `SampleScored` for each scored
         sample, and `Solved`. A stopping rule adds `SamplesStarted`, `RaceStanding` and `SampleCancelled`, and scores
-        samples as they arrive. Each later round begins with `RoundStarted`, and each stage of a method with
-        `StageStarted`. If the generator declines the problem, there is only `Solved`.
+        samples as they arrive. Each later round begins with `RoundStarted`.
 
         Closing the iterator ends the sampling. The order of arrival changes the solution only in a race.
 
@@ -209,29 +203,16 @@ class ProblemSolver:
         Raises:
             QuorumError: every sample failed.
         """
-        reason = self._sampler.declines(self.question_for_model(problem.text))
-        if reason is not None:
-            yield Solved(self._declined(problem.text, reason))
-            return
         run = self._begin(problem, on_text, drawn_before)
 
-        # 1. A method may try a few cheap samples first, which answer if they are sure.
-        if self._method.first_stage is not None and not drawn_before:
-            stage = self._stage_run(self._method.first_stage, run.problem, on_text)
-            yield from stage.draw()
-            if stage.is_final:
-                yield from stage.answer(run.order, models=self._models, notes=run.notes)
-                return
-            yield from stage.hand_over(run.sampling)
-
-        # 2. Sample solutions, and read the answer of each.
+        # 1. Sample solutions, and read the answer of each.
         yield from self._sample(run, can_cancel=self._can_cancel and not drawn_before)
 
-        # 3. Cluster equivalent answers.
+        # 2. Cluster equivalent answers.
         samples = self._cluster(run)
         yield SamplesClustered(tuple(largest_clusters(samples.clusters, order=run.order)))
 
-        # 4. Score the solutions that the strategy needs, and choose one.
+        # 3. Score the solutions that the strategy needs, and choose one.
         choice = choose_answer(
             self.selector,
             samples,
@@ -273,19 +254,6 @@ class ProblemSolver:
         scorer = CachedScorer(self._evaluator, problem.text)
         vote = None if options.stop is None else self._online_vote(options.stop, problem.text, scorer, order)
         return _Run(problem, order, sampling, scorer, readings, chat_vote, vote, notes, start_s)
-
-    def _stage_run(self, stage: FirstStage, problem: Problem, on_text: Callable[[int, str], None] | None) -> StageRun:
-        options = self._options
-        return StageRun(
-            stage,
-            self._sampler,
-            problem,
-            prompt=options.prompt,
-            params=options.params,
-            seed=options.seed,
-            first_sample=options.num_samples,
-            on_text=on_text,
-        )
 
     def _sample(self, run: _Run, *, can_cancel: bool) -> Iterator[Event]:
         """Draw all samples and any later rounds, or only as many as the stopping rule needs."""
@@ -366,7 +334,7 @@ class ProblemSolver:
         return self._writer.has_slots and not must_wait
 
     def _solution(self, run: _Run, choice: Choice) -> SolvedProblem:
-        sampling, scorer, stage = run.sampling, run.scorer, self._method.first_stage
+        sampling, scorer = run.sampling, run.scorer
         choose_s = perf_counter() - run.start_s - run.generate_s - scorer.took_s
         budget = self._options.num_samples
         num_asked = budget if sampling.stopped in (None, "budget") else len(sampling.completions)
@@ -376,7 +344,6 @@ class ProblemSolver:
             solution=None if choice.given is None else with_values(choice.given.generation),
             degraded=bool(failures),
             notes=_distinct(
-                *([stage.handed_over_note] if stage else []),
                 *choice_notes(choice, has_evaluator=self._evaluator is not None),
                 *check_notes(choice, scorer.problem, self._min_score, runs_code=self._options.run_code),
                 *limit_notes(choice, sampling),
@@ -394,7 +361,6 @@ class ProblemSolver:
             timings=Timings(run.generate_s, scorer.took_s, choose_s),
             models=self._models,
             stopped=sampling.stopped,
-            stage=LAST_STAGE if stage else None,
         )
 
     def _server_notes(self, sampling: Sampling) -> list[str]:
@@ -409,29 +375,6 @@ class ProblemSolver:
     def _models(self) -> dict[str, str | None]:
         evaluator = None if self._evaluator is None else self._evaluator.name
         return {"generator": self._writer.name, "evaluator": evaluator}
-
-    def _declined(self, question: str, reason: str) -> SolvedProblem:
-        """The solution of a problem for which no sample was drawn."""
-        notes = [note for note in self._options.notes if not note.startswith(REAL_MODEL_NOTE)]
-        return SolvedProblem(
-            answer=None,
-            solution=None,
-            confidence=None,
-            confidence_kind="vote share",
-            abstained=True,
-            reason=reason,
-            degraded=False,
-            notes=_distinct(*notes, REAL_MODEL_NOTE + local_model_command("solve", "--", question)),
-            strategy=self.selector.name,
-            parameter=self.selector.parameter,
-            sample=None,
-            clusters=(),
-            candidates=(),
-            num_failed=0,
-            usage=Usage(num_samples=0, prompt_tokens=0, completion_tokens=0, evaluator_tokens=0),
-            timings=Timings(0.0, 0.0, 0.0),
-            models=self._models,
-        )
 
     def _candidate(
         self, question: str, readings: dict[int, Reading], chat_vote: ChatVote | None, completion: Completion
@@ -460,10 +403,6 @@ def check_method(method: Method, num_rounds: int, *, options: SelectorOptions, s
         raise InputError("--stop needs independent samples. Rounds end by themselves once the answers agree.")
     if num_rounds > 1 and options.max_risk is not None:
         raise InputError("--max-risk is calibrated for independent samples, which later rounds are not. Leave it out.")
-    if method.first_stage is not None and options.max_risk is not None:
-        raise InputError(
-            f"--max-risk is not calibrated for the {method.first_stage.name} of the {method.name}. Leave it out."
-        )
 
 
 def _check(options: ProblemSolverConfig) -> None:

@@ -27,8 +27,9 @@ from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import ALIASES, STRATEGIES
 from quorum.server.app import create_app
 from quorum.server.settings import ServeSettings
+from tests.cards import calibrated_card
 from tests.processes import wait_until
-from tests.recorded_models import RecordedModels, Shortest, demo_problems, load_recorded, rows_of
+from tests.recorded_models import RECORDED, RecordedModels, Shortest, demo_problems, load_recorded, rows_of
 from tests.tiny_models import save_tiny_model
 from tests.tiny_rewards import save_tiny_probe, save_tiny_reward
 
@@ -36,14 +37,15 @@ pytestmark = pytest.mark.slow
 
 SIZES = (1, 4, 64)
 NEW, OLD = "reranker.json", "first-reranker.json"
+CALIBRATED = "calibrated verdict model"
 FOLDERS: dict[str, Callable[[Path], Path]] = {
     "verdict model": lambda folder: save_tiny_model(folder, max_position_embeddings=2048),
     "reward model": lambda folder: save_tiny_reward(folder, "one label", max_position_embeddings=2048),
     "probe": lambda folder: save_tiny_probe(folder, max_position_embeddings=2048),
+    CALIBRATED: lambda folder: save_tiny_model(folder, card=calibrated_card(32, 0.99), max_position_embeddings=2048),
 }
-EVALUATORS = ("none", "embedded", *(f"{method}embedded" for method in ASKING), *FOLDERS, NEW, OLD)
-COMPARING = (f"{COMPARE}embedded", OLD)
-CALIBRATED = str(by_name.EMBEDDED_MODELS / "evaluator")  # under the name `embedded`, only for stories
+EVALUATORS = ("none", *(f"{method}{RECORDED}" for method in ASKING), *FOLDERS, NEW, OLD)
+COMPARING = (f"{COMPARE}{RECORDED}", OLD)
 FIRST_VERSION = {"kind": "reranker", "version": 1, "checks": {"share": {"weight": 2.0}, "tokens": {"weight": -1}}}
 
 
@@ -224,7 +226,7 @@ def test_default_options(cells: Callable[[str], Cell], kind: str, n: int) -> Non
 
 
 @pytest.mark.parametrize("scoring", SCORING_RULES)
-@pytest.mark.parametrize("kind", [f"{VERDICTS}embedded", "reward model"])
+@pytest.mark.parametrize("kind", [f"{VERDICTS}{RECORDED}", "reward model"])
 def test_every_scoring_rule(cells: Callable[[str], Cell], kind: str, scoring: str) -> None:
     assert same_result(replace(cells(kind), n=12, options={"scoring": scoring}))["answer"] is not None
 
@@ -255,7 +257,7 @@ ODD_SAMPLES = {  # the rows, and the answer and confidence of the majority vote
 def test_the_same_samples_vote_everywhere(cells: Callable[[str], Cell], kind: str, case: str) -> None:
     samples, answer, confidence = ODD_SAMPLES[case]
     cell = cells(kind)
-    usual = {"id": "0", "problem": cell.question, "finish_reason": "stop", "model": "embedded"}
+    usual = {"id": "0", "problem": cell.question, "finish_reason": "stop", "model": "recorded"}
     usual["num_generated_tokens"] = 7
     cell = replace(cell, given=[{**usual, "sample": i, **row} for i, row in enumerate(samples)])
     results = [choose(cell) for choose in (python_rerank, rerank_command, score_then_rerank, rerank_route)]
@@ -270,7 +272,7 @@ def test_the_same_samples_vote_everywhere(cells: Callable[[str], Cell], kind: st
 @dataclass
 class Replayed:
     rows: list[dict[str, Any]]
-    name: str = "embedded"
+    name: str = "recorded"
 
     def sample(self, requests: Any, params: Any) -> Iterator[Completion]:
         return (Completion(0, i, row["generation"], 7, 0, row["finish_reason"]) for i, row in enumerate(self.rows))
@@ -326,7 +328,7 @@ def test_a_solution_has_one_score(cells: Callable[[str], Cell], kind: str) -> No
                 SCORING[name](cell, texts)
         else:
             assert SCORING[name](cell, texts) == pytest.approx(together, abs=1e-4)
-    assert kind not in (NEW, "embedded") or together[0] > max(together[1:])
+    assert kind != NEW or together[0] > max(together[1:])
 
 
 def test_named_scores_reach_the_selector(cells: Callable[[str], Cell], tmp_path: Path) -> None:
@@ -394,7 +396,7 @@ def test_a_plan_with_a_registered_selector_can_be_run(cells: Callable[[str], Cel
         for i in range(100)
         for j, text in enumerate([f"#### {i + 1}", *[f"It stays the same.\n#### {i}"] * 3])
     ]
-    found = quorum.plan(cells("none").file(rows), target=0.9, reranker=False, generator="embedded")
+    found = quorum.plan(cells("none").file(rows), target=0.9, reranker=False, generator=RECORDED)
     accuracies = {plan.n: plan.accuracy for plan in found.plans if plan.strategy == Shortest.name}
     assert accuracies == pytest.approx({n: n / 4 for n in accuracies}, abs=0.05)
     found.save(tmp_path)

@@ -52,7 +52,6 @@ def _real(name: str) -> Make:
 
 
 EVALUATORS: dict[str, Make] = {
-    "embedded": lambda folder: load_evaluator("embedded", calibrated=False),
     "verdict model": _tiny,
     "likelihood model": lambda folder: _tiny(folder, ModelCard(kind="evaluator", score="likelihood")),
     "labels from an engine": lambda folder: LabelEvaluator(

@@ -162,7 +162,8 @@ def test_commands_keep_the_raw_reward(reward_model, capsys):
     assert (chosen["answer"], chosen["confidence_kind"], chosen["explanation"]) == ("7", "vote share", SOFTMAX)
     assert run(f"rerank in.jsonl --evaluator {reward_model}") == [chosen]
     assert run("rerank scored.jsonl --scoring lazy")[0]["answer"] == quorum.rerank(rows).answer == "7"
-    assert not {LOGIT, "score_kind"} & run("score scored.jsonl --evaluator embedded")[0].keys()
+    with stand_in() as url:
+        assert not {LOGIT, "score_kind"} & run(f"score scored.jsonl --evaluator verdicts:{url}")[0].keys()
 
 
 @pytest.mark.slow

@@ -6,7 +6,6 @@ import pytest
 
 from lab.studies.recorded_server import RecordedServer
 from quorum.generator.methods.python import WithPython
-from quorum.loading.by_name import load_generator
 from quorum.models import Request, SamplingParams
 from quorum.models.loading import load_model
 from quorum.models.mixed_sampler import MixedSampler
@@ -26,11 +25,9 @@ def recording(message, seed):
     return f"{seed} " * num_tokens, num_tokens
 
 
-@pytest.fixture(scope="module", params=["embedded", "transformers", "vllm", "openai", "two servers", "with Python"])
+@pytest.fixture(scope="module", params=["transformers", "vllm", "openai", "two servers", "with Python"])
 def engine(request, tmp_path_factory):
-    if request.param == "embedded":
-        yield load_generator("embedded")
-    elif request.param == "transformers":
+    if request.param == "transformers":
         yield TransformersEngine(
             load_model(str(save_tiny_model(tmp_path_factory.mktemp("model"), "llama")), device="cpu")
         )

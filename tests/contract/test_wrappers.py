@@ -42,9 +42,6 @@ class OddGenerator(BaseSampler):
     def token_limit(self, params, *, system=None):
         return len(system)
 
-    def declines(self, question):
-        return f"not {question}"
-
     def draw(self, request, sample, params):
         return "a draw"
 
@@ -89,7 +86,6 @@ class OddEvaluator(BaseEvaluator):
 GENERATOR_CALLS = {
     "does_reason": lambda one: one.does_reason(PARAMS, system="/think"),
     "token_limit": lambda one: one.token_limit(PARAMS, system="/think"),
-    "declines": lambda one: one.declines("this"),
     "draw": lambda one: one.draw(REQUEST, 0, PARAMS),
     "sample_with_greedy": lambda one: one.sample_with_greedy([REQUEST], PARAMS, [0]),
     "is_up": lambda one: one.is_up(),
@@ -122,8 +118,7 @@ GENERATOR_WRAPPERS = {
     _KeptReplies: (lambda inner: _KeptReplies(inner, NoCalls()), {"has_slots", "draws_in_tasks", "batches_greedy"}),
     MixedSampler: (  # these belong to a single model
         lambda inner: MixedSampler((inner, inner), run_together=False),
-        {"own_evaluator", "declines", "torch_model", "draw", "batches_greedy", "sample_with_greedy"}
-        | {"forwards", "forward"},
+        {"own_evaluator", "torch_model", "draw", "batches_greedy", "sample_with_greedy"} | {"forwards", "forward"},
     ),
 }
 EVALUATOR_WRAPPERS = {
@@ -180,8 +175,9 @@ def test_a_wrapper_keeps_every_member_of_its_evaluator(kind, monkeypatch):
     assert wrapper.for_request().score("2 + 3", ["5"]) == [0.1]
 
 
-@pytest.mark.parametrize("model", ["verdicts:embedded", "compare:embedded", "embedded"])
-def test_what_the_name_of_a_workers_evaluator_says_is_true(model):
+@pytest.mark.parametrize("method", ["verdicts:", "compare:"])
+def test_what_the_name_of_a_workers_evaluator_says_is_true(method):
+    model = f"{method}http://127.0.0.1:9#never-asked"
     outside = WorkerEvaluator(model, model, None, None, True)
     assert (outside.num_checks, outside.scores_alone) == (outside.inner.num_checks, outside.inner.scores_alone)
 

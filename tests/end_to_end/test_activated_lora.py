@@ -17,15 +17,16 @@ from quorum.cli import main
 from quorum.evaluator.activated import training
 from quorum.loading.by_name import load_evaluator, load_generator
 from quorum.models import SamplingParams
-from quorum.models.model_folder import ADAPTERS, CARD, read_card
+from quorum.models.model_folder import ADAPTERS, CARD, ModelCard, read_card
 from quorum.models.prompts import SolutionPrompt
 from quorum.models.pytorch import prefix_cache
 from quorum.samples import read_rows
 from tests.chat_server import serving
-from tests.forks import ROOT, Kill, quorum
+from tests.forks import Kill, quorum
 from tests.graded_samples import write_samples
+from tests.tiny_models import save_tiny_model
 
-MODEL = ROOT / "quorum" / "embedded" / "generator"
+MODEL = Path("generator")
 SETTINGS = ["activated_lora=true", "optimizer={lr: 0.003, warmup_steps: 0}", "run={epochs: 3, checkpoint_every: 2}"]
 
 
@@ -41,6 +42,7 @@ def weights(run):
 @pytest.fixture(scope="module", autouse=True)
 def held_out(tmp_path_factory):
     with contextlib.chdir(tmp_path_factory.mktemp("activated")):
+        save_tiny_model(MODEL, card=ModelCard(kind="generator"), max_position_embeddings=1024)
         write_samples(Path("samples.jsonl"), 24, num_samples=6)
         assert main(command("run")) == 0
         yield list(read_rows([Path("run/evaluations/held-out.jsonl")]))

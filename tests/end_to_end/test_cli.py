@@ -59,13 +59,6 @@ def test_an_option_names_only_options_of_its_own_command(command: str) -> None:
     assert set(re.findall(r"--[a-z][\w-]*", texts)) <= {flag for option in options for flag in option.option_strings}
 
 
-def test_only_commands_that_run_the_cascade_offer_it() -> None:
-    for command in ("solve", "serve", "sample"):
-        (method,) = (option for option in options_of(command) if option.dest == "method")
-        assert ("cascade" in str(method.help)) == (command != "sample")
-        assert "`sample`" not in str(method.help)
-
-
 HELP_OF_ALL = """
 import contextlib, io, sys
 from quorum.cli import COMMANDS, main

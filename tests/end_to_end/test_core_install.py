@@ -10,7 +10,7 @@ from quorum.cli import main
 
 # A package of the core must not import these, or the command fails for users who installed nothing else.
 EXTRAS = """aiohttp datasets deepspeed fastapi huggingface_hub openpyxl pandas peft psycopg pyarrow ray safetensors
-sklearn sqlalchemy starlette tokenizers torch transformers uvicorn vllm""".split()
+sklearn sqlalchemy starlette tokenizers torch transformers uvicorn vllm xllamacpp""".split()
 CORE = f"""
 import sys
 
@@ -31,7 +31,6 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("core")
     assert main(["demo", "--rows", str(folder / "samples.jsonl")]) == 0
     assert main(["train", "reranker", str(folder / "samples.jsonl"), "-o", str(folder / "reranker.json")]) == 0
-    (folder / "problems.jsonl").write_text('{"id": "a", "problem": "What is 3 + 4?", "expected_answer": "7"}\n')
     return folder
 
 
@@ -48,10 +47,14 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
         "rerank samples.jsonl -o chosen.jsonl",
         "rerank samples.jsonl --evaluator reranker.json -o reranked.jsonl",
         "score samples.jsonl --evaluator reranker.json -o scored.jsonl",
-        "sample problems.jsonl --generator embedded --n 2 -o drawn.jsonl",
-        "solve 3+4 --evaluator reranker.json",
     ],
 )
 def test_runs_without_extras(command: str, folder: Path) -> None:
     done = subprocess.run([sys.executable, "-c", CORE, *command.split()], cwd=folder, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
+
+
+def test_the_default_generator_names_the_extra_that_it_needs(folder: Path) -> None:
+    done = subprocess.run([sys.executable, "-c", CORE, "solve", "3+4"], cwd=folder, capture_output=True, text=True)
+    assert done.returncode != 0
+    assert "[local]" in done.stderr.splitlines()[-1], done.stderr

@@ -14,6 +14,7 @@ import pytest
 
 from quorum.demo import DEMO_SAMPLES
 from tests.processes import wait_until
+from tests.stand_in import stand_in
 from tests.tiny_models import save_tiny_model
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
@@ -38,7 +39,8 @@ def test_imports_only_the_public_api(path):
 
 
 def test_sample_score_rerank():
-    printed = subprocess.check_output(command("sample_score_rerank.py"), text=True)
+    with stand_in() as url:
+        printed = subprocess.check_output(command("sample_score_rerank.py", url, f"verdicts:{url}"), text=True)
     assert [line.partition(",")[0] for line in printed.splitlines()] == [
         "majority: 31",
         "best-of-n: 31",

@@ -8,7 +8,8 @@
 | yaml | a trainer or the server accepts the settings |
 | json | each line is valid |
 
-A comment after an expression is its value. Examples that name a server get one.
+A comment after an expression is its value. Examples that name a server get one, and a scripted model takes the place of
+`local`.
 """
 
 import ast
@@ -39,6 +40,7 @@ from quorum.reranking.strategies import STRATEGIES
 from quorum.server.settings import ServeSettings
 from tests.command_options import options_of
 from tests.scripted_server import scripted_server
+from tests.stand_in import replace_local, stand_in, without_local
 
 ROOT = Path(__file__).parents[2]
 PATHS = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").glob("*.md"))]
@@ -69,12 +71,18 @@ def test_runs(page: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
     names: dict[str, Any] = {}
     examples = blocks(page, "bash", "python", "javascript")
     sources = "".join(source for _, source, _ in examples)
-    with server_for(sources) as url, patch.dict(STRATEGIES), patch.dict(SELECTORS):  # examples add to them
+    with (
+        server_for(sources) as url,
+        stand_in() as model,
+        patch.dict(STRATEGIES),  # examples add to these two
+        patch.dict(SELECTORS),
+    ):
+        replace_local(model, monkeypatch)
         for language, source, output in examples:
             if language == "python":
                 run_python(source.replace(SERVER, url), names)
             else:
-                run_program(language, source.replace(SERVER, url), output)
+                run_program(language, without_local(source.replace(SERVER, url), model), output)
 
 
 @contextlib.contextmanager

@@ -87,15 +87,6 @@ def test_reports_and_reranks_them(folder: Path, sampled: subprocess.CompletedPro
     assert f"{sum(graded)} of 10 answers correct" in answers.stderr
 
 
-def test_solves_what_people_type_first(folder: Path) -> None:
-    """With the models that ship, which decline what they have not learned."""
-    solved = run(folder, "solve", "What is 2 + 2?")
-    assert solved.returncode == 0
-    assert re.search(r"^(?:Answer: )?4$", solved.stdout, re.MULTILINE), solved.stdout
-    declined = run(folder, "solve", "Who wrote the first symphony with a choir?")
-    assert "--generator" in declined.stdout + declined.stderr
-
-
 @pytest.fixture(scope="module")
 def server(folder: Path) -> Iterator[str]:
     """`quorum serve` with the real model and its own number of samples."""

@@ -19,7 +19,8 @@ CELLS = [
     "quorum.compare(df[df['sample'] < 8], df[df['sample'] >= 8])",
     "df.groupby('problem')['generation'].apply(lambda texts: quorum.rerank(texts).answer).notna().mean()",
     "report.to_pandas()",
-    "solver = quorum.Solver(n=4)\n"
+    "from quorum.models.scripted import ScriptedEngine\n"
+    "solver = quorum.Solver(ScriptedEngine(lambda prompt, seed: '#### 36'), n=4)\n"
     "await solver.solve_async('Tom has 3 boxes with 12 pens each. How many pens does Tom have?')",
 ]
 

@@ -402,8 +402,11 @@ def test_images_are_refused_by_name(client):
         client.responses.create(model="quorum", input=user([{"type": "input_image", "image_url": "x"}]))
 
 
-def test_a_generator_without_tools_ignores_optional_ones():
-    with serving("--n", "2") as address, openai.OpenAI(base_url=f"{address}/v1", api_key="any") as client:
+def test_a_generator_without_tools_ignores_optional_ones(tmp_path):
+    from tests.tiny_models import save_tiny_model
+
+    options = ("--generator", str(save_tiny_model(tmp_path)), "--n", "2", "--max-tokens", "8")
+    with serving(*options) as address, openai.OpenAI(base_url=f"{address}/v1", api_key="any") as client:
         asked = {"model": "quorum", "messages": user("What is 2 + 3?"), "tools": CHAT_TOOLS}
         assert any("`tools`" in note for note in client.chat.completions.create(**asked).quorum["notes"])
         with pytest.raises(openai.UnprocessableEntityError, match="`tools`"):

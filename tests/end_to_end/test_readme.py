@@ -4,7 +4,7 @@
 | --- | --- |
 | `pip install` | it installs only Quorum, into a folder |
 | `make` | `make demo` uses this test's installation; `make test`, which CI has run before, is only planned |
-| the model `local` | `make serve` gets a sample's recorded steps, and its scores are replayed; elsewhere `embedded` |
+| the model `local` | `make serve` gets a sample's recorded steps, and its scores are replayed; elsewhere a scripted one |
 | `train` | it takes a few steps on a few problems; `test_learning.py` checks that they learn |
 """
 
@@ -26,6 +26,7 @@ from tests.end_to_end.test_examples import ROOT, SERVER, blocks, run_program, ru
 from tests.end_to_end.test_paper_recipes import BASE
 from tests.end_to_end.test_paper_recipes import pytestmark as needs_models
 from tests.public_sets import write_public_sets
+from tests.stand_in import stand_in, without_local
 
 pytestmark = [needs_models, needs_bubblewrap, pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs git")]
 SLIP = (
@@ -63,7 +64,8 @@ class Reader:
         self.servers, self.url, self.reply = servers, None, None
 
     def type(self, command):
-        command = command.replace("--generator local", "--generator embedded")
+        if command.startswith("quorum "):
+            command = without_local(command, self.servers.enter_context(stand_in()))
         match shlex.split(command.replace(SERVER, str(self.url)), comments=True):
             case ["make", "demo"]:
                 run("make", "demo", "VENV=../venv", "--old-file=../venv/.extra-serve")

@@ -8,6 +8,7 @@ import pytest
 
 from quorum.cli import main
 from quorum.demo import DEMO_SAMPLES
+from tests.stand_in import QUESTION, stand_in
 
 SCORE = "reward_model_score"
 
@@ -46,12 +47,13 @@ def test_combines_named_scores_and_says_once_that_they_are_missing(
 def test_says_that_another_model_has_no_calibrated_confidence(
     reranker: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    question = "Tom has 3 boxes with 12 pens each. He gives away 5 pens. How many pens does Tom have now?"
-    assert main(["solve", question, "--evaluator", str(reranker), "--n", "4", "--json"]) == 0
-    solved = json.loads(capsys.readouterr().out)
+    with stand_in() as url:
+        solve = ["solve", QUESTION, "--generator", url, "--evaluator", str(reranker), "--n", "4"]
+        assert main([*solve, "--json"]) == 0
+        solved = json.loads(capsys.readouterr().out)
+        assert main([*solve, "--max-risk", "0.1"]) == 2
     assert (solved["strategy"], solved["confidence_kind"]) == ("rr.all", "uncalibrated")
     assert any("it was trained on samples of" in note for note in solved["notes"])
-    assert main(["solve", question, "--evaluator", str(reranker), "--n", "4", "--max-risk", "0.1"]) == 2
     assert "--max-risk needs a calibrated confidence" in capsys.readouterr().err
 
 

@@ -2,6 +2,7 @@
 
 import json
 import signal
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -10,6 +11,7 @@ import pytest
 from quorum.cli import main
 from quorum.models.model_folder import ModelCard
 from tests.forks import python
+from tests.stand_in import stand_in
 from tests.tiny_models import save_tiny_model
 
 DRAW = ["--n", "3", "--max-tokens", "8", "--temperature", "1", "--batch", "2", "--device", "cpu"]
@@ -57,16 +59,22 @@ def test_rows_of_every_problem(model: str, problems: Path, tmp_path: Path, capfd
 
 def test_the_first_problems_only(model: str, problems: Path, whole: bytes, tmp_path: Path) -> None:
     output = tmp_path / "rows.jsonl"
-    assert main(["sample", str(problems), "--model", model, *DRAW, "--limit", "2", "-o", str(output)]) == 0
+    assert main(["sample", str(problems), "--generator", model, *DRAW, "--limit", "2", "-o", str(output)]) == 0
     assert whole.startswith(output.read_bytes())
     assert len(rows(output)) == 6
 
 
-def test_stopping_leaves_every_vote_as_it_is(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
-    """With the embedded generator: the vote on a stopped file is that on the whole one."""
+@pytest.fixture
+def url() -> Iterator[str]:
+    with stand_in() as found:
+        yield found
+
+
+def test_stopping_leaves_every_vote_as_it_is(tmp_path: Path, capfd: pytest.CaptureFixture[str], url: str) -> None:
+    """The vote on a stopped file is that on the whole one."""
     problems, whole, stopped = (tmp_path / name for name in ("problems.jsonl", "whole.jsonl", "stopped.jsonl"))
     assert main(["data", "arith", "--split", "test", "--style", "fine", "--limit", "6", "-o", str(problems)]) == 0
-    draw = ["sample", str(problems), "--generator", "embedded", "--n", "12", "--temperature", "1"]
+    draw = ["sample", str(problems), "--generator", url, "--n", "12", "--temperature", "1"]
     draw += ["--max-tokens", "200"]
     assert main([*draw, "-o", str(whole)]) == 0
     assert main([*draw, "--stop", "lossless", "-o", str(stopped)]) == 0

@@ -11,17 +11,16 @@ import pytest
 
 from quorum.api.solving import Solver
 from quorum.cli import main
-from quorum.evaluator.calibration import ChoiceCalibration, EvaluatorCalibration, ScoreMap, Threshold
 from quorum.evaluator.generative.reply_evaluator import LabelEvaluator
 from quorum.loading import by_name as load
 from quorum.models.model_folder import ModelCard, write_card
 from quorum.models.prompts import LABELS
 from quorum.models.scripted import ScriptedEngine
 from quorum.solving.solver import ProblemSolver
+from tests.cards import calibrated_card
 from tests.tiny_models import save_tiny_model
 
 NOTICE = "A demonstration model for tests."
-IDENTITY = ScoreMap(method="temperature", temperature=1.0)
 QUESTION = "What is 2 + 3?"
 
 
@@ -36,25 +35,22 @@ def believes(prompt: str, label: str) -> float:
     return 0.99 if is_correct == (label == LABELS[0]) else 0.01
 
 
-class ScriptedEmbedded(ScriptedEngine):
-    own_evaluator = "embedded"
+class ScriptedLocal(ScriptedEngine):
+    own_evaluator = "local"
 
 
 @pytest.fixture
 def scripted(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
-    """Embedded models that follow a script; their folders hold nothing but cards and names."""
+    """The default models follow a script. Their folders hold nothing but cards."""
+    folder = tmp_path / "local"
     for kind in ("generator", "evaluator"):
-        folder = tmp_path / "embedded" / kind
-        folder.mkdir(parents=True)
-        for name in ("config.json", "tokenizer.json", "model.safetensors"):
-            (folder / name).write_text("{}")
-        write_card(ModelCard(kind=kind, demonstration=NOTICE), folder)
-    monkeypatch.setattr(load, "EMBEDDED_MODELS", tmp_path / "embedded")
-    monkeypatch.setattr(load, "load_generator", lambda name, **_: ScriptedEmbedded(says, name="scripted generator"))
-    monkeypatch.setattr("quorum.loading.calibration._is_story", lambda question: True)
+        (folder / kind).mkdir(parents=True)
+        write_card(ModelCard(kind=kind, demonstration=NOTICE), folder / kind)
+    monkeypatch.setattr(load, "model_folder", lambda name, kind: folder / kind if name == "local" else None)
+    monkeypatch.setattr(load, "load_generator", lambda name, **_: ScriptedLocal(says, name="scripted generator"))
     judge = LabelEvaluator(ScriptedEngine(says, probs=believes, name="scripted evaluator"))
     monkeypatch.setattr(load, "load_evaluator", lambda name, **_: judge)
-    return tmp_path / "embedded"
+    return folder
 
 
 def solved(capfd: pytest.CaptureFixture[str], *arguments: str) -> dict[str, Any]:
@@ -65,11 +61,7 @@ def solved(capfd: pytest.CaptureFixture[str], *arguments: str) -> dict[str, Any]
 
 
 def calibrate(folder: Path, *, min_confidence: float | None) -> None:
-    """A calibration that changes nothing, for 16 samples and w.rr.majk with k = 8."""
-    threshold = Threshold(risk=0.1, guarantee=0.95, min_confidence=min_confidence)
-    choice = ChoiceCalibration(num_samples=16, k=8, confidence=IDENTITY, thresholds=(threshold,))
-    found = EvaluatorCalibration(scores=IDENTITY, choices={"w.rr.majk": choice}, num_problems=100)
-    write_card(ModelCard(kind="evaluator", calibration=found.model_dump(mode="json")), folder / "evaluator")
+    write_card(calibrated_card(16, min_confidence), folder / "evaluator")
 
 
 def test_text(scripted: Path, capfd: pytest.CaptureFixture[str]) -> None:
@@ -282,12 +274,6 @@ class TestRisk:
 def test_bad_input(arguments: list[str], said: str, scripted: Path, capfd: pytest.CaptureFixture[str]) -> None:
     assert main(["solve", *arguments]) == 2
     assert said in capfd.readouterr().err
-
-
-def test_no_embedded_models(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]) -> None:
-    monkeypatch.setattr(load, "EMBEDDED_MODELS", tmp_path)
-    assert main(["solve", QUESTION]) == 2
-    assert "this installation has no embedded generator" in capfd.readouterr().err
 
 
 @pytest.fixture(scope="module")

@@ -1,6 +1,6 @@
 """TRL's trainers accept exported samples and the reward function. TRL is not a dependency: `pip install trl`.
 
-Each trainer takes two steps with the embedded generator.
+Each trainer takes two steps with a tiny model.
 """
 
 import gzip
@@ -13,10 +13,10 @@ from quorum import report
 from quorum.cli import main
 from quorum.demo import DEMO_SAMPLES
 from quorum.rewards import correct
+from tests.tiny_models import tiny_model, tiny_tokenizer
 
 trl = pytest.importorskip("trl")
 pytestmark = pytest.mark.filterwarnings("default")
-GENERATOR = Path(__file__).parents[2] / "quorum" / "embedded" / "generator"
 TEMPLATE = (
     "{% for message in messages %}{{ message.role }}: {{ message.content }}\n{% endfor %}"
     "{% if add_generation_prompt %}assistant: {% endif %}"
@@ -39,12 +39,9 @@ def config(kind: str, folder: Path, **options: Any) -> Any:
 
 @pytest.fixture
 def model() -> dict[str, Any]:
-    from transformers import AutoModelForCausalLM, AutoTokenizer
-
-    tokenizer = AutoTokenizer.from_pretrained(GENERATOR)
+    tokenizer = tiny_tokenizer()
     tokenizer.chat_template = TEMPLATE
-    tokenizer.pad_token = tokenizer.pad_token or tokenizer.eos_token
-    return {"model": AutoModelForCausalLM.from_pretrained(GENERATOR), "processing_class": tokenizer}
+    return {"model": tiny_model(tokenizer=tokenizer, max_position_embeddings=2048), "processing_class": tokenizer}
 
 
 @pytest.mark.parametrize(("to", "kind"), [("preferences", "DPO"), ("sft", "SFT"), ("kto", "KTO")])

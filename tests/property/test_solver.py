@@ -12,7 +12,7 @@ from quorum.answers import cluster
 from quorum.models import Completion, Request, SamplingParams
 from quorum.reranking.candidates import tie_order
 from quorum.reranking.strategies import STRATEGIES, select
-from quorum.solving.result import Solution
+from quorum.solving.result import SolvedProblem
 from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Problem
 
@@ -50,7 +50,7 @@ def cases(draw: st.DrawFn) -> Case:
     return drawn, {text: draw(scores) for text in drawn}, draw(names), draw(st.integers(1, 4))
 
 
-def solved(models: Models, strategy: str, k: int) -> Solution:
+def solved(models: Models, strategy: str, k: int) -> SolvedProblem:
     params = SamplingParams(temperature=1.0)
     options = ProblemSolverConfig(num_samples=len(models.texts), params=params, strategy=strategy, k=k, top_n=k)
     solution = ProblemSolver(models, models, options=options).solve(PROBLEM)

@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from typing import Any
 
 import aiohttp
-from pydantic_core import from_json
 
 from quorum.errors import Unavailable
 from quorum.models.protocols import ErrorReply
@@ -65,14 +64,10 @@ def _event(url: str, line: bytes) -> dict[str, Any] | None:
         if payload and payload != b"[DONE]" and line.startswith(b"data:"):
             raise invalid_reply(url, "JSON", payload.decode(errors="replace"))
         return DONE if payload == b"[DONE]" else None
-    event: dict[str, Any]
     try:
-        event = from_json(payload)  # twice as fast as the standard library, but it refuses half a character
-    except ValueError:
-        try:
-            event = json.loads(payload)
-        except (ValueError, RecursionError) as error:
-            raise invalid_reply(url, "JSON", payload.decode(errors="replace")) from error
+        event: dict[str, Any] = json.loads(payload)
+    except (ValueError, RecursionError) as error:
+        raise invalid_reply(url, "JSON", payload.decode(errors="replace")) from error
     if event.get("error") or event.get("object") == "error" or line.startswith(b"error:"):
         raise _error_reply(event)
     return event

@@ -1,7 +1,6 @@
 """What Quorum tells users to do works: install commands, abbreviations, folders of runs and ports."""
 
 import json
-import shutil
 import sys
 
 import pytest
@@ -11,7 +10,8 @@ from quorum.api.serving import _port
 from quorum.cli import main
 from quorum.commands import serve
 from quorum.errors import InputError, explanation
-from quorum.loading.by_name import EMBEDDED_MODELS, model_folder
+from quorum.loading.by_name import model_folder
+from quorum.models.model_folder import ModelCard, write_card
 from quorum.server.settings import load_settings
 
 GIT = {"url": "https://example.com/quorum.git", "vcs_info": {"vcs": "git", "commit_id": "abc"}}
@@ -96,7 +96,10 @@ def test_serve_leaves_its_port_to_a_local_model_server():
 
 @pytest.mark.parametrize(("kind", "inside"), [("generator", "model"), ("generator",) * 2, ("evaluator",) * 2])
 def test_the_folder_of_a_run_stands_for_its_model(kind, inside, tmp_path):
-    shutil.copytree(EMBEDDED_MODELS / kind, tmp_path / inside)
+    (tmp_path / inside).mkdir()
+    for name in ("config.json", "tokenizer.json", "model.safetensors"):
+        (tmp_path / inside / name).write_text("{}")
+    write_card(ModelCard(kind=kind), tmp_path / inside)
     assert model_folder(str(tmp_path), kind) == tmp_path / inside
 
 

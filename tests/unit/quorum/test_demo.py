@@ -13,7 +13,6 @@ from quorum.answers import Grade, grade
 from quorum.cli import main
 from quorum.commands import demo
 from quorum.demo import DEMO_SAMPLES
-from quorum.loading import by_name as load
 from quorum.samples.rows import Row
 
 NUM_PROBLEMS, NUM_SAMPLES = 200, 16
@@ -47,10 +46,10 @@ def ten_problems(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("ten_problems")
-def test_without_embedded_models_it_is_the_report_of_its_rows(
+def test_without_the_server_it_is_the_report_of_its_rows(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(load, "EMBEDDED_MODELS", tmp_path)
+    monkeypatch.setattr(demo, "installed_version", lambda name: None)
     assert main(["demo", "-o", str(tmp_path / "demo")]) == 0
     text = capfd.readouterr().out
     assert "Qwen2.5-Coder-0.5B-Instruct" in text.splitlines()[0]
@@ -78,5 +77,7 @@ def test_it_asks_a_server_and_ends_with_the_next_command(
     assert "picked for that" in reranked
     vote, chosen, expected = re.search(r"vote says (.+)\. With .* is (.+), and GSM8K's is (.+)\.", reranked).groups()
     assert [grade(candidate=answer, expected=expected) for answer in (vote, chosen)] == [Grade.UNEQUAL, Grade.EQUAL]
-    assert '"answer": "31"' in solved
+    assert solved.startswith("/solve: a replay")
+    assert '"answer": "2293"' in solved
+    assert "samples say 2292 and 2294" in " ".join(solved.split())
     assert solved.endswith("run: make serve\n")

@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from quorum.errors import InputError
 from quorum.loading.generation import generation
 from quorum.models.model_folder import ModelCard
 from quorum.models.names import AND
@@ -90,9 +89,3 @@ def test_examples_that_are_programs_ask_for_programs() -> None:
     assert (shown.chat, shown.solutions) == (PROMPTS["program"], "programs")
     assert DEFAULT_PROMPT.with_examples((("1 + 1?", "#### 2"),)).solutions is None
     assert DEFAULT_PROMPT.with_examples(()) == DEFAULT_PROMPT
-
-
-def test_the_embedded_generator_has_one_prompt() -> None:
-    assert generation("embedded", GeneratorOptions()).prompt == TRAINED_PROMPT
-    with pytest.raises(InputError, match="the embedded generator has no option `system`"):
-        generation("embedded", GeneratorOptions(system="Hi"))

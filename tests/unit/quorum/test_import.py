@@ -50,6 +50,7 @@ def test_no_file_of_the_user_hides_a_part_of_quorum(tmp_path: Path) -> None:
         (tmp_path / f"{name}.py").write_text(f"raise SystemExit('imported {name}.py')")
     program = """
 import quorum
+from quorum.models.scripted import ScriptedEngine
 from quorum.rewards import correct
 rows = [{"id": str(i), "sample": s, "problem": "2 + 3?", "expected_answer": "5", "generation": f"It is {5 + s // 2}."}
         for i in range(3) for s in range(4)]
@@ -57,7 +58,7 @@ assert quorum.grade("0.5", expected="1/2")
 assert quorum.cluster(["1", "1.0"]) == [0, 0]
 assert quorum.extract("It is 5.") == "5"
 assert quorum.rerank(["It is 5."]).answer == "5"
-assert quorum.solve("Tom has 3 boxes with 12 pens each. How many pens does Tom have?").answer
+assert quorum.solve("2 + 3?", generator=ScriptedEngine(lambda prompt, seed: "It is 5.")).answer == "5"
 assert correct(["It is 5."], answer=["5"]) == [1.0]
 print(quorum.report(rows).num_problems, quorum.compare(rows, rows).num_problems, quorum.plan(rows).num_problems)
 """

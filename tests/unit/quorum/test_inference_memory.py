@@ -17,6 +17,7 @@ from quorum.models import loading
 from quorum.runs.shards import ShardedFile
 from quorum.training.fake_engine import FakeEngine
 from quorum.training.fake_tensors import FakeTensor, TensorCounter
+from tests.stand_in import stand_in
 from tests.tiny_models import tiny_tokenizer
 
 pytestmark = pytest.mark.slow
@@ -96,9 +97,11 @@ def test_each_route_loads_one_copy_in_bf16(route, reward_model, weights, tmp_pat
     samples = tmp_path / "samples.jsonl"
     samples.write_text(json.dumps({"id": "a", "sample": 0, "problem": "1 + 1?", "generation": "2"}) + "\n")
     if route == "serve":
-        NamedModels("embedded", reward_model)()
+        with stand_in() as url:
+            NamedModels(url, reward_model)()
     elif route == "solve":
-        assert main(["solve", "What is 1 + 1?", "--n", "2", "--evaluator", reward_model]) == 0
+        with stand_in() as url:
+            assert main(["solve", "What is 1 + 1?", "--generator", url, "--n", "2", "--evaluator", reward_model]) == 0
     else:
         assert main([*route.split(), str(samples), "--evaluator", reward_model, "-o", f"{samples}.jsonl"]) == 0
     assert 13 < gib(weights) < 14

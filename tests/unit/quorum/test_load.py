@@ -69,30 +69,24 @@ def test_pickled_weights_are_refused(tmp_path: Path) -> None:
         load_generator(str(folder))
 
 
-def test_embedded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(load, "EMBEDDED_MODELS", tmp_path)
-    with pytest.raises(InputError, match="no embedded generator"):
-        model_folder("embedded", "generator")
-    card = ModelCard(kind="generator", demonstration="For word problems only.")
-    folder = make_folder(tmp_path / "generator", card)
-    make_folder(tmp_path / "evaluator", ModelCard(kind="evaluator", demonstration="For word problems only."))
-    assert model_folder("embedded", "generator") == folder
-    for evaluator in ("embedded", None):
-        about, real = notices("embedded", evaluator)
-        assert about == "For word problems only."
-        assert "quorum solve --generator" in real
+@pytest.mark.parametrize("name", ["embedded", "verdicts:embedded", "embedded + local"])
+def test_the_removed_toy_models_name_their_successor(name: str) -> None:
+    with pytest.raises(InputError, match=r"were removed\. Use --generator local"):
+        model_folder(name, "generator")
+
+
+def test_a_demonstration_model_says_what_it_can_do(tmp_path: Path) -> None:
+    folder = make_folder(tmp_path / "mine", ModelCard(kind="generator", demonstration="For word problems only."))
+    about, real = notices(str(folder), None)
+    assert about == "For word problems only."
+    assert "quorum solve --generator" in real
     assert notices("gpt2", None) == ()
-
-
-def test_engine_names_are_known_before_loading() -> None:
-    assert load.engine_name("embedded", "generator") == load.load_generator("embedded").name
-    assert load.engine_name("embedded", "evaluator") == load.load_evaluator("embedded").name
 
 
 @pytest.mark.parametrize("method", ["verdicts:", "compare:"])
 def test_an_evaluator_can_ask_a_generator(method: str, tmp_path: Path) -> None:
     assert load_evaluator(f"{method}http://127.0.0.1:9#qwen").name == f"{method}qwen"
-    assert load.engine_name(f"{method}embedded", "evaluator") == load_evaluator(f"{method}embedded").name
+    assert load.engine_name(f"{method}http://127.0.0.1:9#qwen", "evaluator") == f"{method}qwen"
     folder = make_folder(tmp_path / "mine", ModelCard(kind="generator"))
     assert model_folder(f"{method}{folder}", "evaluator") == folder
     assert precision_of(f"{method}{folder}", None) is None
@@ -103,9 +97,9 @@ def test_an_evaluator_can_ask_a_generator(method: str, tmp_path: Path) -> None:
         load_evaluator(f"{method}./nothing")
 
 
-def test_suggests_embedded_for_a_typo_instead_of_searching_the_hub() -> None:
-    with pytest.raises(InputError, match=r"no model 'embeded'\. Did you mean embedded"):
-        model_folder("embeded", "generator")
+def test_suggests_local_for_a_typo_instead_of_searching_the_hub() -> None:
+    with pytest.raises(InputError, match=r"no model 'locall'\. Did you mean local"):
+        model_folder("locall", "generator")
 
 
 def test_the_digest_is_of_the_content(tmp_path: Path) -> None:
@@ -116,12 +110,6 @@ def test_the_digest_is_of_the_content(tmp_path: Path) -> None:
     assert digests[0] == digests[1] != digests[2]
     (tmp_path / "a" / "scored.jsonl").write_text("written by the model\n")
     assert model_digest(str(tmp_path / "a"), "generator") == digests[0]
-
-
-def test_runs_with_embedded_models_go_on_after_an_upgrade() -> None:
-    """Quorum 0.1 recorded this digest."""
-    digest = "a921465e89c5c746a6ae1d28fa551c4db154b0b33a67b572d38fe748fe37b813"
-    assert model_digest("embedded", "generator") == digest
 
 
 def test_only_an_evaluator_has_to_know_what_kind_of_model_a_server_has() -> None:
@@ -138,9 +126,9 @@ def test_refuses_device_and_precision_for_models_that_quorum_does_not_run(name: 
             load_evaluator(name, precision=precision)
     with pytest.raises(InputError, match=f"--device cpu has no effect on {name} and {name}"):
         check_option("--device", "cpu", name, name)
-    check_option("--device", "cpu", name, "embedded")
-    with pytest.raises(InputError, match="--device cuda has no effect on embedded"):
-        check_option("--device", "cuda", "embedded")
+    check_option("--device", "cpu", name, "Qwen/Qwen3-0.6B")
+    with pytest.raises(InputError, match="--device cuda has no effect on local"):
+        check_option("--device", "cuda", "local")
     check_option("--device", None, name, None)
     assert precision_of(name, None) is None
     assert precision_of("Qwen/Qwen3-0.6B", None) == "fp32"

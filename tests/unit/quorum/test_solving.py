@@ -9,9 +9,11 @@ import pytest
 import quorum
 from quorum.evaluator.generative.methods import comparisons
 from quorum.evaluator.generative.reply_evaluator import LabelEvaluator, ReplyEvaluator
+from quorum.loading import by_name
 from quorum.models.scripted import ScriptedEngine
 from quorum.reranking.learned.reranker import Reranker
 from tests.scripted_models import believes, says
+from tests.stand_in import replace_local, stand_in
 
 QUESTION = "What is 2 + 3?"
 GENERATOR = ScriptedEngine(says, name="scripted generator")
@@ -25,10 +27,10 @@ def test_solve() -> None:
     assert quorum.solve(QUESTION, generator=GENERATOR, n=16).answer == "6"
 
 
-def test_the_embedded_models_are_the_default() -> None:
-    solution = quorum.solve("Tom has 3 boxes with 12 pens each. How many pens does Tom have?", n=8)
-    assert solution.models == {"generator": "embedded", "evaluator": "embedded"}
-    assert any("demonstration" in note for note in solution.notes)
+def test_local_is_the_default_and_brings_its_evaluator(monkeypatch: pytest.MonkeyPatch) -> None:
+    with stand_in() as url:
+        replace_local(url, monkeypatch)
+        assert quorum.solve(QUESTION, n=2).models == {"generator": "chatty", "evaluator": "verdicts:chatty"}
 
 
 def test_threads_and_tasks_share_a_solver() -> None:
@@ -47,17 +49,20 @@ def test_options_cannot_change_after_the_models_are_loaded() -> None:
         quorum.Solver(GENERATOR).n = 8  # type: ignore[misc]
 
 
-def test_an_evaluator_that_asks_the_generator_shares_its_model() -> None:
-    """The embedded model only writes solutions, so its replies have no verdict."""
-    solver = quorum.Solver("embedded", "verdicts:embedded", n=2, scoring="all")
+def test_an_evaluator_that_asks_the_generator_shares_its_model(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The scripted model only writes solutions, so its replies have no verdict."""
+    monkeypatch.setattr(by_name, "load_generator", lambda name, **_: ScriptedEngine(says, name=name))
+    monkeypatch.setattr(by_name, "engine_name", lambda name, kind: name)
+    monkeypatch.setattr(by_name, "uses_http", lambda name: False)
+    solver = quorum.Solver("local", "verdicts:local", n=2, scoring="all")
     solution = solver.solve("Tom has 3 boxes with 12 pens each. How many pens does Tom have?")
     models, _ = solver._loaded
     generator, evaluator = models.generator, models.evaluator
     assert isinstance(evaluator, ReplyEvaluator)
     assert evaluator.sampler is generator
-    assert solution.models["evaluator"] == "verdicts:embedded"
+    assert solution.models["evaluator"] == "verdicts:local"
     assert solution.degraded
-    assert any("replies of embedded had no verdict" in note for note in solution.notes)
+    assert any("replies of local had no verdict" in note for note in solution.notes)
 
 
 def test_each_solution_counts_its_own_evaluator_tokens() -> None:
@@ -83,4 +88,8 @@ def test_a_reranker_lets_a_hosted_generator_work_on_several_problems(tmp_path) -
     path, url = tmp_path / "reranker.json", "http://127.0.0.1:8100/v1#model"  # never asked
     reranker = Reranker({"share": 1.0})
     reranker.save(path)
-    assert [quorum.Solver(url, one).is_hosted for one in (str(path), reranker, "embedded")] == [True, True, False]
+    assert [quorum.Solver(url, one).is_hosted for one in (str(path), reranker, "Qwen/Qwen3-0.6B")] == [
+        True,
+        True,
+        False,
+    ]

@@ -25,6 +25,7 @@ from quorum.server.worker.main import Worker
 from quorum.solving.defaults import SERIAL_RACE, SLOW_RACE, derive_defaults
 from quorum.solving.options import SolverOptions
 from tests.chat_server import ChatServer
+from tests.stand_in import stand_in
 from tests.tiny_models import save_tiny_model
 
 QUESTION = "What is 347 times 286?"
@@ -65,7 +66,6 @@ def test_the_race_gives_way_to_what_needs_all_samples():
     assert defaults(slow, method="aggregate").stop == "none"
     assert defaults(slow, comparisons(slow)).stop == "none"
     assert defaults(slow, written_verdicts(slow), strategy="rr.all").stop == "none"
-    assert defaults(slow, method="cascade").stop == SLOW_RACE
 
 
 def test_a_calibrated_evaluator_gets_all_samples_as_they_were_written():
@@ -83,8 +83,8 @@ def test_a_slow_evaluator_only_gets_time():
 
 
 def test_the_evaluator_that_is_expected_before_loading_is_the_generators_own():
-    assert named_evaluator("embedded", None, None) == load_generator("embedded").own_evaluator == "embedded"
-    assert named_evaluator("embedded", "none", None) is None
+    assert named_evaluator("local", None, None) == "local"
+    assert named_evaluator("local", "none", None) is None
 
 
 def test_python_solves_with_these_defaults():
@@ -118,9 +118,10 @@ def test_the_first_lines_say_what_is_on_and_offer_only_what_works():
 
 
 def test_solve_begins_with_them_and_keeps_its_output_clean(capsys):
-    assert main(["solve", "--json", "--n", "2", "What is 2 + 3?"]) == 0
+    with stand_in() as url:
+        assert main(["solve", "--generator", url, "--json", "--n", "2", "What is 2 + 3?"]) == 0
     output, errors = capsys.readouterr()
-    assert errors.startswith("Drawing 2 samples from embedded, with the evaluator embedded.\n")
+    assert errors.startswith("Drawing 2 samples from chatty.\n")
     assert "answer" in json.loads(output)
 
 

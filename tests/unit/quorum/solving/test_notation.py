@@ -19,18 +19,18 @@ class Reader:
 
     def write(self, prompt, seed):
         self.texts.append(prompt)
-        return "answer = 2 * 1436.50" if "answer = None" in prompt else "\\boxed{2873}"
+        return "\\boxed{2873}"
 
     def score(self, problem, solutions):
         self.texts.append(problem)
         return [0.5] * len(solutions)
 
 
-def solved(question, *, is_chat=False, method=None):
+def solved(question, *, is_chat=False):
     reader = Reader()
     engine, options = (
         ScriptedEngine(reader.write),
-        ProblemSolverConfig(num_samples=1, params=SamplingParams(), method=method),
+        ProblemSolverConfig(num_samples=1, params=SamplingParams()),
     )
     if is_chat:
         options = with_chat(
@@ -39,7 +39,7 @@ def solved(question, *, is_chat=False, method=None):
     return ProblemSolver(engine, reader, options=options).solve(Problem("p", question)), reader.texts
 
 
-@pytest.mark.parametrize("how", [{}, {"method": "cascade"}, {"is_chat": True}])
+@pytest.mark.parametrize("how", [{}, {"is_chat": True}])
 def test_all_models_read_the_rewritten_question_and_the_result_says_so(how):
     solution, texts = solved(QUESTION, **how)
     assert len(texts) == 2

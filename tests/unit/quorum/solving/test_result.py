@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from quorum.reranking.clusters import Cluster
 from quorum.solving.events import SampleDrawn, sample_line
-from quorum.solving.result import Solution, Timings, Usage, solution_text
+from quorum.solving.result import SolvedProblem, Timings, Usage, solution_text
 from quorum.types import Candidate
 
 
@@ -13,7 +13,7 @@ def cluster(answer: str, samples: dict[int, float | None]) -> Cluster:
 
 
 LARGE, BEST = cluster("6", {0: 0.1, 1: None}), cluster("5", {2: 0.875})
-SOLUTION = Solution(
+SOLUTION = SolvedProblem(
     answer="5",
     solution="so\n#### 5",
     confidence=0.29,

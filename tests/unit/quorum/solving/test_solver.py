@@ -14,7 +14,7 @@ from quorum.reranking.stopping.rules import parse_rule
 from quorum.reranking.strategies import select
 from quorum.reranking.strategy_selector import Calibration
 from quorum.solving.events import SampleDrawn, SamplesClustered, SampleScored, Solved
-from quorum.solving.result import Solution
+from quorum.solving.result import SolvedProblem
 from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Candidate, Problem
 
@@ -81,7 +81,7 @@ def options(num_samples: int, **changed: object) -> ProblemSolverConfig:
     return replace(plain, **changed)  # type: ignore[arg-type]
 
 
-def solved(texts: Sequence[str], scores: dict[str, float | None] | None = None, **changed: object) -> Solution:
+def solved(texts: Sequence[str], scores: dict[str, float | None] | None = None, **changed: object) -> SolvedProblem:
     judge = None if scores is None else Verdicts(scores)
     return ProblemSolver(Script(texts), judge, options=options(len(texts), **changed)).solve(PROBLEM)
 
