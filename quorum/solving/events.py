@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from quorum.models import Completion, FinishReason
 from quorum.reranking.clusters import Cluster
 from quorum.solving.result import ANSWER_WIDTH, SolvedProblem, short_answer
-from quorum.types import Candidate, Solutions
+from quorum.types import Candidate
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,13 +21,6 @@ class RoundStarted:
 
     round: int
     samples: tuple[int, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class StageStarted:
-    """The cascade begins its programs, or the solutions in words that follow if those are unsure."""
-
-    stage: Solutions
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,7 +96,6 @@ class Solved:
 Event = (
     SamplesStarted
     | RoundStarted
-    | StageStarted
     | SampleDrawn
     | RaceStanding
     | SampleCancelled

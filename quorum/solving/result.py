@@ -13,7 +13,7 @@ from quorum.reranking.recalculation import correction_fields
 from quorum.reranking.selector import ConfidenceKind
 from quorum.reranking.stopping.monitor import Reason
 from quorum.terminal import inert
-from quorum.types import Candidate, Correction, Solutions
+from quorum.types import Candidate, Correction
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +81,6 @@ class SolvedProblem:
         models: names under "generator" and "evaluator"; the latter is None without one.
         stopped: why sampling ended, with a stopping rule; "budget" if all samples were drawn. None without a rule.
         description: of the selector, in a few words that complete "chosen by ..."; by default the strategy's.
-        stage: whether the "programs" or the "words" of the cascade answered. None with other methods.
     """
 
     answer: str | None
@@ -103,7 +102,6 @@ class SolvedProblem:
     models: Mapping[str, str | None]
     stopped: Reason | None = None
     description: str = ""
-    stage: Solutions | None = None
 
     @property
     def corrections(self) -> tuple[Correction, ...]:
@@ -116,7 +114,7 @@ class SolvedProblem:
 
     def as_dict(self) -> dict[str, Any]:
         """The solution as JSON values, without the candidates and the description."""
-        names = [field.name for field in fields(self) if field.name not in ("candidates", "description", "stage")]
+        names = [field.name for field in fields(self) if field.name not in ("candidates", "description")]
         return {
             **{name: getattr(self, name) for name in names},
             "notes": list(self.notes),
@@ -124,7 +122,6 @@ class SolvedProblem:
             "usage": asdict(self.usage),
             "timings": asdict(self.timings),
             "models": dict(self.models),
-            **({"stage": self.stage} if self.stage else {}),
             **correction_fields(self._chosen),
         }
 

@@ -26,6 +26,7 @@ from quorum.samples.rank_scores import LOGIT, SCORE, reward_score, score_fields
 from tests.chat_server import ChatServer
 from tests.reward_server import RewardStandIn
 from tests.scripted_server import scripted_server
+from tests.stand_in import stand_in
 
 QUESTION, TEXTS = "What is 2 + 5?", ["#### 6", "So\n#### 6", "#### 7"]
 REWARDS = [3.59, 3.59, 23.0]  # from the card of Skywork-Reward-V2

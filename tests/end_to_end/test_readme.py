@@ -4,7 +4,7 @@
 | --- | --- |
 | `pip install` | it installs only Quorum, into a folder |
 | `make` | `make demo` uses this test's installation; `make test`, which CI has run before, is only planned |
-| the model `local` | `make serve` gets a sample's recorded steps, and its scores are replayed; elsewhere a scripted one |
+| the model `local` | `make serve` gets a sample's recorded steps; elsewhere a scripted model answers |
 | `train` | it takes a few steps on a few problems; `test_learning.py` checks that they learn |
 """
 

@@ -6,8 +6,6 @@ variable. OPENAI_API_KEY belongs to OPENAI_BASE_URL if that is set. Any other se
 
 import os
 import re
-from collections.abc import Iterator
-from typing import TypeVar
 from urllib.parse import urlsplit
 
 from quorum.errors import InputError
@@ -36,12 +34,9 @@ NO_KEY = "none"  # as the variable, and as the key itself: servers without keys 
 OPENAI_HEADERS = {"openai-organization": "OPENAI_ORG_ID", "openai-project": "OPENAI_PROJECT_ID"}
 MIN_SECRET_LENGTH = 6  # shorter keys, such as vLLM's EMPTY, are placeholders
 
-_URL = re.compile(r"https?://[^,#\s]+")
 _CREDENTIALS = re.compile(r"(https?://)[^/#\s]*@")
 _VARIABLE = re.compile(r"[A-Z][A-Z0-9]*(_[A-Z0-9]+)+")  # what is safe to show; a key does not look like this
 _secrets: set[str] = set()
-
-Model = TypeVar("Model")
 
 
 def default_key(url: str) -> str:
@@ -100,30 +95,6 @@ def split_key(name: str) -> tuple[str, str | None]:
     return place, os.environ[variable]
 
 
-def with_own_keys(*models: Model) -> tuple[Model, ...]:
-    """The models of one job, with `#key=none` after each server that must not get OPENAI_API_KEY.
-
-    A server is a host and a port; replicas, `URL,URL#MODEL`, count as one. The key goes to the server that it is known
-    to belong to. If there is none, it goes to the only server without a key of its own, and of several, to none.
-
-    Args:
-        models: names as `quorum.loading.by_name` takes them. Engines and None are returned as they are.
-    """
-    served = [one for model in models if isinstance(model, str) for one in members(model) if _URL.search(one)]
-    owners = {host for one in served if _owns_default(one) for host in _hosts(one)}
-    keyless = [one for one in served if not _has_own_key(one)]
-    everywhere = {host for one in keyless for host in _hosts(one)}
-    allowed = owners or next((hosts for one in keyless if (hosts := _hosts(one)) == everywhere), set())
-    barred = {one for one in keyless if not _hosts(one) <= allowed}
-    if not barred or not os.environ.get(DEFAULT_VARIABLE):
-        return models
-
-    def marked(name: str) -> Iterator[str]:
-        return (f"{one}{KEY}{NO_KEY}" if one in barred else one for one in members(name))
-
-    return tuple(AND.join(marked(model)) if isinstance(model, str) else model for model in models)  # type: ignore[misc]
-
-
 def key_advice(url: str) -> str:
     """How to give a server its key."""
     variable = _usual_variable(url)
@@ -168,22 +139,3 @@ def _usual_variable(url: str) -> str | None:
     if origin(url) == origin(_openai_url()) and not (own and os.environ.get(own)):
         return DEFAULT_VARIABLE
     return own
-
-
-def _urls(name: str) -> list[str]:
-    return _URL.findall(name.partition("#")[0])
-
-
-def _hosts(name: str) -> set[str]:
-    return {urlsplit(url).netloc.rpartition("@")[2].lower() for url in _urls(name)}
-
-
-def _owns_default(name: str) -> bool:
-    """Whether OPENAI_API_KEY is known to be this server's. OpenAI's client sends it to OPENAI_BASE_URL."""
-    if KEY in name:
-        return split_connections(name)[0].endswith(KEY + DEFAULT_VARIABLE)
-    return bool(_hosts(name) & _hosts(_openai_url()))
-
-
-def _has_own_key(name: str) -> bool:
-    return KEY in name or all(map(_usual_variable, _urls(name)))

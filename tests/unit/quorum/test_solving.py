@@ -88,7 +88,7 @@ def test_a_reranker_lets_a_hosted_generator_work_on_several_problems(tmp_path) -
     path, url = tmp_path / "reranker.json", "http://127.0.0.1:8100/v1#model"  # never asked
     reranker = Reranker({"share": 1.0})
     reranker.save(path)
-    assert [quorum.Solver(url, one).is_hosted for one in (str(path), reranker, "Qwen/Qwen3-0.6B")] == [
+    assert [quorum.Solver(url, one).is_hosted for one in (str(path), reranker, "gpt2")] == [
         True,
         True,
         False,
