@@ -9,11 +9,12 @@ models joined by ` + `. Each function imports only what its kind of model needs,
 
 import difflib
 import re
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from quorum.errors import InputError
-from quorum.installation import REAL_MODEL_NOTE, installed_version, local_model_command
+from quorum.installation import REAL_MODEL_NOTE, local_model_command
 from quorum.loading.local import LOCAL, is_local
 from quorum.models.base_evaluator import BaseEvaluator
 from quorum.models.base_sampler import BaseSampler
@@ -44,6 +45,7 @@ if TYPE_CHECKING:
     from quorum.models.openai_engine import OpenAIEngine
 
 REMOTE = ("openai:", "http://", "https://")
+LOCAL_PACKAGE = "xllamacpp"  # only the extra `local` has it
 MAX_COPIED = 1_000_000_000  # parameters
 _HOST_AND_PORT = re.compile(r"[\w.-]+:\d+(?=$|[/#,])")
 _OLLAMA_NAME = re.compile(r"(?:[\w.-]+/)*[\w.-]+:[\w.-]+")  # such as qwen3:8b and qwen2.5:1.5b
@@ -158,6 +160,7 @@ def load_evaluator(
 
 
 def _local(generator: BaseSampler | None, *, calibrated: bool, step_score: StepScore | None) -> BaseEvaluator:
+    _check_local_extra()
     from quorum.evaluator.local import DEFAULT_WEIGHTS, RAW, LocalEvaluator
     from quorum.models.llama_engine import LlamaEngine
 
@@ -296,16 +299,23 @@ def download(name: str) -> None:
     """Download the models in a name that run on llama.cpp, and check that they can run here. Loads none of them."""
     for one in members(asked_model(name)):
         if is_local(one) or is_gguf(one):
+            _check_local_extra()
             from quorum.models.llama_engine import prepare
 
             prepare(None if is_local(one) else one)
+
+
+def _check_local_extra() -> None:
+    """Name the whole extra. An import would first miss the HTTP client, and name only that."""
+    if find_spec(LOCAL_PACKAGE) is None:
+        raise ModuleNotFoundError(f"No module named {LOCAL_PACKAGE!r}", name=LOCAL_PACKAGE)
 
 
 def has_local() -> bool:
     """Whether `local` is installed and downloaded."""
     from quorum.models.llama_cpp.model_file import model_path
 
-    return installed_version("xllamacpp") is not None and model_path().exists()
+    return find_spec(LOCAL_PACKAGE) is not None and model_path().exists()
 
 
 def check_option(option: str, value: str | None, *names: str | None) -> None:
@@ -476,6 +486,7 @@ def _path(name: str, kind: Kind) -> str:
 def _remote(name: str, *, chat: bool | None = None) -> "OpenAIEngine":
     """The engine for `URL#MODEL`, or for several servers of one model, `URL,URL#MODEL`, or for llama.cpp."""
     if is_local(name) or is_gguf(name):
+        _check_local_extra()
         from quorum.models.llama_engine import LlamaEngine
 
         return LlamaEngine(None if is_local(name) else name, chat=chat)

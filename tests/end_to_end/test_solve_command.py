@@ -47,6 +47,7 @@ def scripted(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
         (folder / kind).mkdir(parents=True)
         write_card(ModelCard(kind=kind, demonstration=NOTICE), folder / kind)
     monkeypatch.setattr(load, "model_folder", lambda name, kind: folder / kind if name == "local" else None)
+    monkeypatch.setattr(load, "uses_http", lambda name: False)
     monkeypatch.setattr(load, "load_generator", lambda name, **_: ScriptedLocal(says, name="scripted generator"))
     judge = LabelEvaluator(ScriptedEngine(says, probs=believes, name="scripted evaluator"))
     monkeypatch.setattr(load, "load_evaluator", lambda name, **_: judge)

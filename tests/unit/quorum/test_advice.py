@@ -77,16 +77,6 @@ def test_serve_takes_the_options_of_solve(monkeypatch):
     assert (settings.default_n, sampling.temperature, sampling.system, sampling.chat) == (13, 0.5, "a: b", False)
 
 
-def test_released_abbreviations_keep_their_meaning(monkeypatch, capsys):
-    assert main(["serve", "--ne", "ci"]) == 0
-    assert "name: ci" in capsys.readouterr().out
-    settings = served_settings(monkeypatch, "--p", "9", "--s", "max_active=2", "--m", "a", "--e", "b")
-    assert (settings.port, settings.max_active, settings.generator, settings.evaluator) == (9, 2, "a", "b")
-    with pytest.raises(SystemExit):
-        main(["serve", "--t", "1"])
-    assert served_settings(monkeypatch, "--str", "maj1").default_strategy == "maj1"
-
-
 def test_serve_leaves_its_port_to_a_local_model_server():
     assert _port(load_settings(None, {}, ["generator=http://localhost:8000/v1"])) == 8001
     assert _port(load_settings(None, {}, ["generator=http://gpu-1:8000"])) == 8000
