@@ -36,7 +36,7 @@ from tests.tiny_rewards import save_tiny_probe, save_tiny_reward
 pytestmark = pytest.mark.slow
 
 SIZES = (1, 4, 64)
-NEW, OLD = "reranker.json", "first-reranker.json"
+NEW, OLD, LARGE = "reranker.json", "first-reranker.json", "reranker-of-200-problems.json"
 CALIBRATED = "calibrated verdict model"
 FOLDERS: dict[str, Callable[[Path], Path]] = {
     "verdict model": lambda folder: save_tiny_model(folder, max_position_embeddings=2048),
@@ -168,6 +168,7 @@ def cells(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], 
     """Makes a cell for an evaluator. Each gets a server, and the reranker learns from other problems."""
     folder, problems = tmp_path_factory.mktemp("choosing"), demo_problems()
     quorum.train_reranker([row for rows in list(problems.values())[-50:] for row in rows]).save(folder / NEW)
+    quorum.train_reranker([row for rows in problems.values() for row in rows[:4]]).save(folder / LARGE)
     (folder / OLD).write_text(json.dumps(FIRST_VERSION))
     by_length = sorted(list(problems)[:-50], key=lambda text: sum(len(text + r["generation"]) for r in problems[text]))
     question = next(text for text in by_length if len({quorum.extract(r["generation"]) for r in rows_of(text, 4)}) == 4)
@@ -178,7 +179,7 @@ def cells(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[str], 
 
         def cell(kind: str) -> Cell:
             if kind not in found:
-                name = str(folder / kind) if kind in (NEW, OLD) else kind
+                name = str(folder / kind) if kind in (NEW, OLD, LARGE) else kind
                 name = str(FOLDERS[kind](folder / kind)) if kind in FOLDERS else name
                 load = RecordedModels(None if name == "none" else name)
                 app = create_app(ServeSettings(), load, preload=["tests.recorded_models"])
@@ -298,11 +299,15 @@ def test_the_reranker_can_be_asked_for_by_name(cells: Callable[[str], Cell]) -> 
     assert "rr.all" not in text
 
 
-@pytest.mark.parametrize(("kind", "n"), [(NEW, 1), (NEW, 4), (CALIBRATED, 32)])
+@pytest.mark.parametrize(("kind", "n"), [(LARGE, 1), (LARGE, 4), (CALIBRATED, 32)])
 def test_a_calibrated_confidence_limits_the_risk(cells: Callable[[str], Cell], kind: str, n: int) -> None:
     found = same_result(replace(cells(kind), n=n, options={"max_risk": 0.2}))
     assert (found["confidence_kind"], found["answer"]) == ("calibrated", None)
     assert found["confidence"] < 0.8
+
+
+def test_a_reranker_from_few_problems_does_not(cells: Callable[[str], Cell]) -> None:
+    same_refusal(replace(cells(NEW), options={"max_risk": 0.2}), "200 problems")
 
 
 @pytest.mark.parametrize("kind", EVALUATORS)

@@ -52,7 +52,7 @@ def test_says_that_another_model_has_no_calibrated_confidence(
         assert main([*solve, "--json"]) == 0
         solved = json.loads(capsys.readouterr().out)
         assert main([*solve, "--max-risk", "0.1"]) == 2
-    assert (solved["strategy"], solved["confidence_kind"]) == ("rr.all", "uncalibrated")
+    assert (solved["strategy"], solved["confidence_kind"]) == ("reranker", "uncalibrated")
     assert any("it was trained on samples of" in note for note in solved["notes"])
     assert "--max-risk needs a calibrated confidence" in capsys.readouterr().err
 
