@@ -126,10 +126,13 @@ class Identity:
         for name in (VLLM, SGLANG):
             if name in owners:
                 return ServerKind(name, MANY_CONNECTIONS, is_direct=True, penalty_field="repetition_penalty")
-        if self._url.startswith("https:"):  # a hosted service
-            return ServerKind(OLLAMA if OLLAMA_OWNER in owners else None)
+        is_https = self._url.startswith("https:")
+        if is_https and OLLAMA_OWNER not in owners:  # a hosted service
+            return ServerKind()
         if OLLAMA_GREETING in str(await self._optional("/")):
             return await self._ollama()
+        if is_https:  # Ollama's cloud, or a gateway that passes on only OpenAI's routes
+            return ServerKind(OLLAMA)
         return ServerKind(LM_STUDIO, num_slots=LM_STUDIO_SLOTS) if LM_STUDIO in owners else ServerKind()
 
     async def check_model(self) -> None:

@@ -7,7 +7,7 @@ from typing import Any
 CHAT, GENERATE = "/api/chat", "/api/generate"
 REPEAT_PENALTY = "repeat_penalty"  # llama.cpp has the same name
 _SAMPLING = ("temperature", "top_p", "top_k", "min_p", "presence_penalty", "frequency_penalty", "seed", "stop")
-_THINK = {"none": False, "minimal": "low", "xhigh": "max"}  # the efforts that Ollama has other names for
+_THINK = {"none": False, "minimal": "low", "xhigh": "max", "ultra": "max"}  # efforts that Ollama calls otherwise
 _OF_CLIENTS = (
     *_SAMPLING,
     *("model", "messages", "stream", "max_tokens", "max_completion_tokens", "logprobs", "top_logprobs"),

@@ -77,6 +77,11 @@ def test_the_users_context_also_holds_for_chats_that_pass_through():
     assert contexts(SimulatedOllama(), own, UNLIMITED) == [5000, 5000]
 
 
+@pytest.mark.parametrize(("effort", "think"), [("ultra", "max"), ("xhigh", "max"), ("high", "high"), ("none", False)])
+def test_efforts_get_ollamas_names(effort, think):
+    assert forwarded_request({"messages": [], "reasoning_effort": effort})["think"] == think
+
+
 def test_a_chat_keeps_its_parts():
     call = {"id": "c1", "type": "function", "function": {"name": "add", "arguments": '{"a": 2}'}}
     image = {"type": "image_url", "image_url": {"url": "data:image/png;base64,QUJD"}}
