@@ -1,5 +1,6 @@
 """A question that comes from a chat, whose samples may call tools, write JSON or reply in words."""
 
+import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -24,6 +25,11 @@ from quorum.types import Candidate
 NO_CALL = "no tool call"  # the vote of a reply in words without a final answer, against those that call a tool
 MIN_IN_WORDS = 0.7  # with this share of replies without a number, a number in another one is no answer
 MAX_SHORT_REPLY = 200  # characters of a reply that votes by its text
+NUM_FIRST_REPLIES = 2  # they show whether a chat has an answer to vote on
+MAX_BARE_ANSWER = 20  # characters; a reply such as "Yes, it is." is an answer by itself
+
+_CALCULATION = re.compile(r"[\d)}]\s*[=≈]\s*\S{0,3}[\d\\]|\b[a-z]\s*=\s*-?\d|\\(?:frac|sqrt|times|cdot|[(\[])")
+_LIST_MARK = re.compile(r"^\W*\d+[.)]\s", re.MULTILINE)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -34,11 +40,14 @@ class Conversation:
         messages: in OpenAI's format; a model server gets them instead of the prompt. Empty uses the prompt.
         wants_json: a reply that calls no tool votes only if it is JSON.
         is_math: it is one math question that names no format. Other chats reach the model unchanged.
+        starts_all: all samples start at once, because a vote is likely. Otherwise the first two come first, and the
+            rest only if those have something to vote on.
     """
 
     messages: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
     wants_json: bool = False
     is_math: bool = False
+    starts_all: bool = True
 
 
 class ChatVote:
@@ -54,6 +63,21 @@ class ChatVote:
         self._tools: dict[int, tuple[str, ...]] = {}  # that each whole reply calls
         self._gists: dict[str | None, str] = {}  # the short fields of votes without an answer field
         self._in_words: set[int] = set()  # whole replies without an answer
+        self._has_vote = True
+
+    def needs_vote(self, first: Sequence[Completion]) -> bool:
+        """Whether the first replies, which have been read, have an answer, or may have been on their way to one."""
+        self._has_vote = self._chat.wants_json or any(map(self._has_answer, first))
+        return self._has_vote
+
+    def _has_answer(self, reply: Completion) -> bool:
+        words = "\n".join(reply.text.split("```")[::2]).strip()  # without its code
+        if reply.tool_calls or reply.finish_reason == "error" or len(reply.text.strip()) <= MAX_BARE_ANSWER:
+            return True
+        if self._readings[reply.sample].is_marked or fields_in(reply.text) or _CALCULATION.search(words):
+            return True
+        last_line = _LIST_MARK.sub("", words).rpartition("\n")[2]
+        return any(map(str.isdigit, last_line))
 
     def with_vote(self, candidate: Candidate, completion: Completion) -> Candidate:
         """The candidate with what it votes for as its answer. A broken or cut-off call or value does not vote."""
@@ -124,7 +148,7 @@ class ChatVote:
     def _without_strays(self, candidates: Sequence[Candidate]) -> list[Candidate]:
         """A text that no other reply repeats is no vote. Nor is an unmarked number, if most replies have none."""
         counts = Counter(c.answer for c in candidates)
-        are_words = len(self._in_words) >= MIN_IN_WORDS * len(self._tools)
+        are_words = not self._has_vote or len(self._in_words) >= MIN_IN_WORDS * len(self._tools)
 
         def settled(c: Candidate) -> Candidate:
             if c.sample in self._in_words:

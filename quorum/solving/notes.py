@@ -10,6 +10,7 @@ from quorum.reranking.strategies import VOTE
 from quorum.solving.sampling import Sampling
 from quorum.types import Candidate
 
+NO_VOTE = "The first two replies had no answer to vote on, so no more were drawn."
 NEVER_DECIDED = "All samples were drawn: with scores that only rank, any further one can change the answer."
 STOPPED_BY_VOTES = (
     "The scores only rank, so the stopping rule counted votes. What it says holds for the most frequent answer, but "

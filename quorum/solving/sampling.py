@@ -49,7 +49,7 @@ class Sampling:
         read: Callable[[Completion], Candidate],
         drawn_before: Mapping[int, Completion],
     ) -> None:
-        self._drawn_before = drawn_before
+        self._drawn_before = dict(drawn_before)
         self._sampler, self._request, self._params, self._read = sampler, request, params, read
         self.completions: dict[int, Completion] = {}
         self.candidates: dict[int, Candidate] = {}
@@ -60,6 +60,14 @@ class Sampling:
     def all_at_once(self, samples: range) -> Iterator[Event]:
         for completion in self._draw(samples):
             yield self._keep(completion)
+
+    def ahead(self, samples: range) -> list[Completion]:
+        """Draw and read some samples without events. They count only once they are asked for again."""
+        drawn = list(self._draw(samples))
+        for completion in drawn:
+            self._drawn_before[completion.sample] = completion
+            self._read(completion)
+        return drawn
 
     def later_round(
         self, number: int, requests: Sequence[Request], parents: Sequence[tuple[int, ...]]
@@ -152,7 +160,8 @@ class Sampling:
 
     def _draw(self, samples: range, slots: Slots | None = None) -> Generator[Completion, None, None]:
         yield from (self._drawn_before[i] for i in samples if i in self._drawn_before)
-        if missing := tuple(i for i in samples if i not in self._drawn_before):
+        missing = tuple(i for i in samples if i not in self._drawn_before)
+        if missing and self.error is None:
             seeds = tuple(self._request.seeds[i] for i in missing)
             yield from self._arriving([replace(self._request, seeds=seeds, samples=missing, slots=slots)])
 

@@ -39,10 +39,11 @@ from quorum.reranking.selector import SELECTORS, HasSelector
 from quorum.reranking.stopping.rules import LIVE_RULES, StopRule, parse_rule
 from quorum.reranking.strategies import VOTE
 from quorum.seeds import sample_seed
-from quorum.solving.conversation import ChatVote, Conversation
+from quorum.solving.conversation import NUM_FIRST_REPLIES, ChatVote, Conversation
 from quorum.solving.events import Event, SamplesClustered, SampleScored, Solved
 from quorum.solving.notes import (
     NEVER_DECIDED,
+    NO_VOTE,
     STOPPED_BY_VOTES,
     check_notes,
     choice_notes,
@@ -116,6 +117,7 @@ class _Run:
         vote: counts samples for the stopping rule, if there is one.
         notes: those that do not depend on the samples.
         generate_s: seconds spent sampling.
+        has_vote: false for a chat whose first replies have nothing to vote on.
     """
 
     problem: Problem
@@ -128,6 +130,7 @@ class _Run:
     notes: tuple[str, ...]
     start_s: float
     generate_s: float = 0.0
+    has_vote: bool = True
 
 
 class ProblemSolver:
@@ -257,7 +260,15 @@ class ProblemSolver:
 
     def _sample(self, run: _Run, *, can_cancel: bool) -> Iterator[Event]:
         """Draw all samples and any later rounds, or only as many as the stopping rule needs."""
-        if run.vote is None:
+        chat, first = self._options.conversation, range(NUM_FIRST_REPLIES)
+        if run.chat_vote and chat and not chat.starts_all and self._options.num_samples > len(first):
+            replies = run.sampling.ahead(first)
+            run.has_vote = run.sampling.error is not None or run.chat_vote.needs_vote(replies)
+            can_cancel = False  # slots cannot take over samples that are already drawn
+
+        if not run.has_vote:
+            yield from run.sampling.all_at_once(first)
+        elif run.vote is None:
             yield from run.sampling.all_at_once(range(self._options.num_samples))
             yield from self._later_rounds(run.problem, run.sampling, run.scorer)
         elif can_cancel:
@@ -337,17 +348,19 @@ class ProblemSolver:
         sampling, scorer = run.sampling, run.scorer
         choose_s = perf_counter() - run.start_s - run.generate_s - scorer.took_s
         budget = self._options.num_samples
-        num_asked = budget if sampling.stopped in (None, "budget") else len(sampling.completions)
+        has_drawn_all = run.has_vote and sampling.stopped in (None, "budget")
+        num_asked = budget if has_drawn_all else len(sampling.completions)
         failures = failure_notes(sampling, num_asked, choice)
         return solved_problem(
             choice,
             solution=None if choice.given is None else with_values(choice.given.generation),
             degraded=bool(failures),
             notes=_distinct(
+                *([] if run.has_vote else [NO_VOTE]),
                 *choice_notes(choice, has_evaluator=self._evaluator is not None),
                 *check_notes(choice, scorer.problem, self._min_score, runs_code=self._options.run_code),
                 *limit_notes(choice, sampling),
-                *round_notes(self._rounds, choice, sampling),
+                *(round_notes(self._rounds, choice, sampling) if run.has_vote else []),
                 *model_notes(choice.candidates),
                 *failures,
                 *self._server_notes(sampling),
