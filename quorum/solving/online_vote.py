@@ -36,6 +36,7 @@ class OnlineVote:
         self.in_order = in_order
         self.monitor, self._scorer, self._question, self._policy = monitor, scorer, question, policy
         self._counted: list[Candidate] = []
+        self._known: dict[int, float | None] = {}  # scores, also of samples that are not counted yet
         self.samples: set[int] = set()
         self.scores: dict[int, float | None] = {}
 
@@ -45,7 +46,7 @@ class OnlineVote:
             isinstance(race, AgreementRace) and scorer is not None and scorer.skips_corrected(self.monitor.strategy)
         )
         wanted = [c for c in candidates if c.answer is not None and not (skips_corrected and c.corrections)]
-        scores = scorer.score(wanted) if scorer is not None and wanted else {}
+        scores = self._score(wanted)
         yield from self._keep(scores)
 
         self._counted += candidates
@@ -62,6 +63,21 @@ class OnlineVote:
         if race is not None:
             answer = None if race.leader is None else self._counted[labels.index(race.leader)].answer
             yield RaceStanding(answer, race.lead, race.needed)
+
+    def is_decided_with(self, ahead: list[Candidate]) -> bool:
+        """Whether samples that wait for an earlier one make it irrelevant. They are not counted yet."""
+        if not ahead or not self.monitor.may_be_decided_with(len(ahead)):
+            return False
+        scores = self._score([c for c in ahead if c.answer is not None])
+        labels = answer_labels(self._question, [*self._counted, *ahead], self._policy)[-len(ahead) :]
+        return self.monitor.is_decided_with({c.sample: label for c, label in zip(ahead, labels, strict=True)}, scores)
+
+    def _score(self, candidates: list[Candidate]) -> dict[int, float | None]:
+        """Asks for each sample's score only once. A sample whose scoring failed is left out."""
+        new = [c for c in candidates if c.sample not in self._known]
+        if self._scorer is not None and new:
+            self._known |= self._scorer.score(new)
+        return {c.sample: self._known[c.sample] for c in candidates if c.sample in self._known}
 
     def _score_corrected(self, labels: Sequence[int | None]) -> Iterator[Event]:
         """Score the corrected samples that decide whether the race ends. None does until two samples agree."""

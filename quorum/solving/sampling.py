@@ -143,7 +143,7 @@ class Sampling:
         )
 
     def _count(self, sample: int, vote: OnlineVote) -> Iterator[Event]:
-        """Count a sample that has arrived. A guarantee holds only if samples count in their own order."""
+        """Count a sample that has arrived. A statistical guarantee holds only if samples count in their own order."""
         if not vote.in_order:
             yield from vote.add([self.candidates[sample]])
             self.stopped = self._reason(vote.monitor)
@@ -151,6 +151,10 @@ class Sampling:
         while self.stopped is None and len(vote.samples) in self.candidates:
             yield from vote.add([self.candidates[len(vote.samples)]])
             self.stopped = self._reason(vote.monitor, among=vote.samples)
+        ahead = [self.candidates[i] for i in sorted(self.candidates.keys() - vote.samples)]
+        if self.stopped is None and vote.is_decided_with(ahead):
+            yield from vote.add(ahead)
+            self.stopped = "decided"
 
     def _reason(self, monitor: StoppingMonitor, *, among: set[int] | None = None) -> Reason | None:
         """Why to stop. Failed samples alone decide nothing."""

@@ -50,7 +50,7 @@ def test_trainers_accept_exported_samples(to: str, kind: str, model: dict[str, A
 
     samples, data = tmp_path / "samples.jsonl", tmp_path / "data.jsonl"
     samples.write_bytes(b"".join(gzip.decompress(DEMO_SAMPLES.read_bytes()).splitlines(keepends=True)[: 8 * 16]))
-    assert main(["export", str(samples), "--to", to, "-o", str(data)]) == 0
+    assert main(["export", str(samples), "--to", to, "--metadata", "-o", str(data)]) == 0
     dataset = load_dataset("json", data_files=str(data), split="train", cache_dir=str(tmp_path / "cache"))
     trainer = getattr(trl, f"{kind}Trainer")(**model, args=config(kind, tmp_path), train_dataset=dataset)
     trainer.train()

@@ -100,7 +100,7 @@ class Connection:
         try:
             async with await self._response(url, body) as response:
                 if (response.status >= 500 or response.status in TEMPORARY) and (caller := CALLER.get()):
-                    caller.last_status = response.status
+                    caller.refused(response.status)
                 if response.status >= 300:
                     text = without_secrets((await response.read()).decode(errors="replace"))
                     raise ErrorReply(response.status, text, {k.lower(): v for k, v in response.headers.items()})

@@ -11,10 +11,11 @@ import time
 from collections import Counter, deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass
+from http import HTTPStatus
 from typing import TypeVar
 
 from quorum.errors import InputError, Unavailable
-from quorum.models.caller import CALLER
+from quorum.models.caller import CALLER, Caller
 from quorum.models.remote.connection import pause_s
 from quorum.models.remote.errors import RateLimited, RequestFailed, RequestRejected, is_cache_full
 from quorum.models.remote.model_server import ModelServer
@@ -77,7 +78,7 @@ class ServerPool:
         self.servers = tuple(servers)
         self._members = [Member(server, Pace(server.url), SharedCache(server.url)) for server in servers]
         self._num_attempts = max(max_retries + 1, len(servers))
-        self._waiting: dict[object, deque[Waiter]] = {}  # by caller
+        self._waiting: dict[Caller | None, deque[Waiter]] = {}  # by caller
         self._num_open: Counter[object] = Counter()
         self._timer: asyncio.TimerHandle | None = None
 
@@ -165,6 +166,9 @@ class ServerPool:
         """Hand out all free connections."""
         while self._grant_one():
             pass
+        if self._waiting and all(member.pace.wait_s() > 0 for member in self._members):
+            for caller in filter(None, self._waiting):
+                caller.refused(HTTPStatus.TOO_MANY_REQUESTS)
         if self._waiting and self._timer is None:
             self._timer = asyncio.get_running_loop().call_later(LOOK_AGAIN_S, self._look_again)
 

@@ -26,7 +26,7 @@ def test_numbers_are_attributes_and_a_table(report: SampleReport) -> None:
 
 def test_save_writes_the_files_of_the_command(report: SampleReport, tmp_path: Path) -> None:
     report.save(str(tmp_path))
-    names = ["per_problem.jsonl", "report.html", "report.json", "report.md"]
+    names = ["accuracy.svg", "curves.csv", "per_problem.jsonl", "report.html", "report.json", "report.md", "table.tex"]
     assert sorted(path.name for path in tmp_path.iterdir()) == names
     assert (tmp_path / "report.md").read_text().rstrip() == str(report)
     assert quorum.compare(tmp_path, report).metrics[0].difference == 0
