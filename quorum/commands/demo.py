@@ -41,8 +41,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
+    from quorum.commands.files import check_outputs
+    from quorum.reranking.report.file_names import NAMES
     from quorum.samples.write import atomic_file
 
+    check_outputs([], *([args.rows] if args.rows else (args.output / name for name in NAMES)))
     if args.rows is not None:
         with atomic_file(args.rows) as file:
             file.write(gzip.decompress(DEMO_SAMPLES.read_bytes()))
@@ -53,7 +56,7 @@ def run(args: argparse.Namespace) -> int:
         report = quorum.report(path, progress=True)
     report.save(args.output)
     print(report, flush=True)
-    print(inert(f"wrote {args.output / 'report.html'} and three more files"), file=sys.stderr)
+    print(inert(f"wrote {args.output / 'report.html'} and {len(NAMES) - 1} more files"), file=sys.stderr)
     if installed_version("uvicorn") is None:
         print(inert(f"\nThe rest of the demo asks the server. To add it, run: {install_command('serve')}"))
     else:

@@ -11,7 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read
+from quorum.commands.files import OUTPUT_HELP, check_file, check_outputs
 from quorum.commands.help import reword
 from quorum.commands.model_options import add_generator_argument, add_sampling_arguments
 from quorum.commands.options import (
@@ -104,7 +104,7 @@ def run(args: argparse.Namespace) -> int:
     part = chunk(args)
     output = chunk_output(args.output, part)
     check_file(output)
-    check_not_read([*args.problems, *([examples_file(args.examples)] if args.examples else [])], output)
+    check_outputs([*args.problems, *([examples_file(args.examples)] if args.examples else [])], output)
     problems = list(itertools.islice(read_problems(args.problems), args.limit))
     options = generator_options(vars(args))
     earlier = {} if args.overwrite else recorded_settings(output)

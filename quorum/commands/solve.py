@@ -11,7 +11,7 @@ from itertools import chain, islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
-from quorum.commands.files import OUTPUT_HELP, check_file, check_not_read, output_file
+from quorum.commands.files import OUTPUT_HELP, OVERWRITE_HELP, check_file, check_outputs, output_file
 from quorum.commands.model_options import add_solving_arguments, setting_overrides
 from quorum.commands.options import add_tolerance_argument, positive
 from quorum.errors import InputError, QuorumError, Unavailable
@@ -44,9 +44,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--json", action="store_true", help="print one JSON object per problem")
     parser.add_argument("--limit", type=positive, metavar="L", help="solve only the first L problems of the file")
-    parser.add_argument(
-        "--overwrite", action="store_true", help="start over (default: resume an interrupted run with --input and -o)"
-    )
+    parser.add_argument("--overwrite", action="store_true", help=OVERWRITE_HELP)
     add_tolerance_argument(parser)
     add_solving_arguments(parser)
 
@@ -64,8 +62,7 @@ def run(args: argparse.Namespace) -> int:
         raise InputError(f"{args.question} is a file. To solve its problems, use --input {args.question}.")
     if args.output is not None:
         check_file(args.output)
-    if args.input is not None:
-        check_not_read([args.input], args.output)
+    check_outputs([args.input], args.output)
     args.json = args.json or (args.output is not None and names_format(args.output) and not _began_as_text(args))
     solver = CommandSolver.from_dict(vars(args) if args.config is None else _configured(args))
     if args.tolerance is not None:

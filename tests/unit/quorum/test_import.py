@@ -45,7 +45,7 @@ ROOMS = tuple(path.stem for path in Path(quorum.__path__[0]).iterdir())
 
 
 def test_no_file_of_the_user_hides_a_part_of_quorum(tmp_path: Path) -> None:
-    """Every function works beside files that are named like the old and new packages."""
+    """Every function works beside files that are named like its packages."""
     for name in {*TOP_LEVEL, *ROOMS} - {"__init__", "__main__", "__pycache__", "py"} - sys.stdlib_module_names:
         (tmp_path / f"{name}.py").write_text(f"raise SystemExit('imported {name}.py')")
     program = """
@@ -64,43 +64,6 @@ print(quorum.report(rows).num_problems, quorum.compare(rows, rows).num_problems,
 """
     done = python(program, tmp_path)
     assert (done.stdout, done.stderr) == ("3 3 3\n", "")
-
-
-class TestOldNames:
-    """`reasoning` and `rerank` were import names of version 0.1."""
-
-    @pytest.mark.parametrize("is_root", [True, False])
-    def test_they_give_the_same_modules(self, is_root: bool, tmp_path: Path) -> None:
-        program = """
-import reasoning.answers, reasoning.engines.loading, reasoning.formats.importers.base, rerank.strategies
-import quorum.answers, quorum.models.loading, quorum.reranking.strategies, quorum.samples.importers.base
-from reasoning import metrics
-from rerank import estimators
-assert reasoning.answers is quorum.answers
-assert reasoning.engines.loading is quorum.models.loading
-assert reasoning.formats.importers.base is quorum.samples.importers.base
-assert rerank.strategies is quorum.reranking.strategies
-print(metrics.__name__, estimators.__name__)
-"""
-        done = python(program, ROOT if is_root else tmp_path)
-        assert (done.stdout, done.stderr) == ("quorum.metrics quorum.reranking.estimators\n", "")
-
-    def test_modules_that_moved_are_found(self, tmp_path: Path) -> None:
-        program = """
-from importlib import import_module
-from quorum.old_names import NAMES
-print([old for old, new in NAMES.items() if import_module(old) is not import_module(new)])
-"""
-        done = python(program, tmp_path)
-        assert (done.stdout, done.stderr) == ("[]\n", "")
-
-    def test_a_user_may_have_modules_of_these_names(self, tmp_path: Path) -> None:
-        (tmp_path / "rerank.py").write_text("mine = True")
-        done = python("import reasoning.answers, rerank; print(rerank.mine)", tmp_path)
-        assert (done.stdout, done.stderr) == ("True\n", "")
-
-    def test_a_module_that_never_existed(self, tmp_path: Path) -> None:
-        assert "No module named 'quorum.nothing'" in python("import reasoning.nothing", tmp_path).stderr
 
 
 @pytest.mark.parametrize(

@@ -64,7 +64,8 @@ def test_replies_in_words_end_after_two(text):
     assert model.batches == [2]
     assert sum(isinstance(event, SampleDrawn) for event in earlier) == last.solution.usage.num_samples == 2
     assert last.reply.text in [reply.removesuffix(CUT) for reply in model.replies]
-    assert (last.solution.answer, last.solution.degraded, last.solution.num_failed) == (None, False, 0)
+    assert (last.solution.degraded, last.solution.num_failed) == (False, 0)
+    assert all(candidate.answer is None or candidate.is_literal for candidate in last.solution.candidates)
 
 
 @pytest.mark.parametrize(
