@@ -13,6 +13,7 @@ from quorum.samples.importers.base import Fields
 
 MIN_CLOSING = 3  # replies that close reasoning which they never opened, to show that the template opens it
 MAX_OPENING = 0.25  # replies that open it themselves, for each of these
+_final_marker = lru_cache(maxsize=16)(final_marker)  # each sample of a problem has the same prompt
 
 
 class OpenReasoning:
@@ -36,12 +37,12 @@ class OpenReasoning:
     def _is_open(self, record: Mapping[str, Any], is_run: bool) -> bool:
         """Trainers log whole replies, but may omit the template. Other tools may remove the reasoning instead."""
         prompts = [record[name] for name in _prompt_columns(tuple(record)) if isinstance(record[name], str)]
-        markers = [final_marker(prompt) for prompt in prompts]
+        markers = [_final_marker(prompt) for prompt in prompts]
         if "opens" in markers:
             return is_run or self._replies_close
         if not is_run or "closes" in markers or not self._replies_close:
             return False
-        return all(question_text(prompt) is prompt for prompt in prompts)  # or else, the template is there to see
+        return all(question_text(prompt) == prompt for prompt in prompts)  # or else, the template is there to see
 
     @cached_property
     def _replies_close(self) -> bool:

@@ -3,6 +3,7 @@
 import itertools
 import re
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from typing import Any
 
 from quorum.answers import has_choices
@@ -37,14 +38,18 @@ def is_conversation(value: object) -> bool:
 
 def question_text(value: object) -> object:
     """The last message of the user, without the system text and the examples before it. Other values stay the same."""
-    if is_conversation(value):
-        return _last_message(value, QUESTIONER)
     if isinstance(value, str):
-        if turns := _USER_TURN.findall(value):
-            return turns[-1].strip()
-        if plain := _PLAIN_TURNS.match(value):
-            return re.split(r"\nuser\n", plain[1])[-1].strip()
-    return value
+        return _last_user_turn(value)
+    return _last_message(value, QUESTIONER) if is_conversation(value) else value
+
+
+@lru_cache(maxsize=16)  # each sample of a problem has the same prompt
+def _last_user_turn(text: str) -> str:
+    if turns := _USER_TURN.findall(text):
+        return str(turns[-1].strip())
+    if plain := _PLAIN_TURNS.match(text):
+        return re.split(r"\nuser\n", plain[1])[-1].strip()
+    return text
 
 
 def prompt_length(text: str, question: str) -> int:

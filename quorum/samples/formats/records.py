@@ -1,20 +1,24 @@
 """The raw records of JSON and .eval files and of delimited text, one at a time from a stream."""
 
+import contextlib
 import csv
+import io
 import itertools
 import json
 import os
 import re
 import zipfile
 import zlib
-from collections.abc import Container, Iterator
+from collections.abc import Callable, Container, Iterator
 from pathlib import Path
 from typing import Any, BinaryIO
 
 from pydantic_core import from_json
 
 from quorum.errors import RowError
+from quorum.samples.fields.parse import shown
 from quorum.samples.formats.sheets import MOST_ABOVE, Numbered, num_known, table_records
+from quorum.samples.formats.text import TooLong, Utf8
 
 CHUNK_BYTES, MAX_CHUNK_BYTES = 1 << 18, 16 << 20
 
@@ -235,20 +239,52 @@ def read_delimited(path: Path, stream: BinaryIO) -> Iterator[tuple[int, Any]]:
     Raises:
         RowError: the rest of the file cannot be read.
     """
-    lines = _Lines(path, stream)
-    first = list(itertools.islice(lines.texts(), 1))
-    separator = _SEPARATOR.fullmatch(first[0]) if first else None
-    above = [] if separator else first
-    above += itertools.islice(lines.texts(), MOST_ABOVE - len(above)) if first else []
-    delimiter, has_spaces = _delimiter(above)
-    delimiter = separator[1] if separator else delimiter
+    source = Utf8(stream)
+    source.limit = MAX_ROW_BYTES
+    lines = io.TextIOWrapper(io.BufferedReader(source), encoding="utf-8-sig", newline="")
+    with _explained(path, lambda: 1):
+        above = list(itertools.islice(lines, MOST_ABOVE))
+    separator = _SEPARATOR.fullmatch(above[0]) if above else None
     num_skipped = 1 if separator else 0
-    rows = _rows(path, lines, above, delimiter=delimiter, has_spaces=has_spaces, num_skipped=num_skipped)
-    yield from table_records(path, rows, has_commas=delimiter == ";")
+    delimiter, has_spaces = _delimiter(above[num_skipped:])
+    delimiter = separator[1] if separator else delimiter
+    csv.field_size_limit(MAX_ROW_BYTES)
+    texts = itertools.chain(above[num_skipped:], lines)
+    reader = csv.reader(texts, delimiter=delimiter, strict=True, skipinitialspace=has_spaces)
+
+    def rows() -> Iterator[Numbered]:
+        line = num_skipped + 1
+        with _explained(path, lambda: line):
+            for cells in reader:
+                source.limit = MAX_ROW_BYTES
+                yield line, cells
+                line = num_skipped + reader.line_num + 1
+
+    yield from table_records(path, rows(), has_commas=delimiter == ";")
+
+
+@contextlib.contextmanager
+def _explained(path: Path, line: Callable[[], int]) -> Iterator[None]:
+    """Turn the errors of reading delimited text into a RowError at the current line."""
+    try:
+        yield
+    except UnicodeDecodeError as error:
+        found = shown(error.object[max(0, error.start - 20) : error.end + 20].decode(errors="replace"))
+        fix = 'In Excel, save the file as "CSV UTF-8".'
+        raise RowError(path, line(), f"the text {found}, here or further down, is not valid UTF-8. {fix}") from error
+    except TooLong as error:
+        fix = 'Check whether a quote (") is missing, or save the data as JSON Lines.'
+        raise RowError(path, line(), f"the row is longer than the limit of {MAX_ROW_BYTES:,} bytes. {fix}") from error
+    except csv.Error as error:
+        fix = 'Write quotes inside a text twice (""), or save the data as JSON Lines.'
+        raise RowError(path, line(), f"invalid CSV: {error}. {fix}") from error
 
 
 def _delimiter(lines: list[str]) -> tuple[str, bool]:
-    """The delimiter of the line with the column names, and whether spaces follow it."""
+    """The delimiter of the line with the column names, and whether spaces follow it.
+
+    `csv.Sniffer` is misled by titles, by solutions of several lines, and by a name such as `Score (0,1)`.
+    """
     counts = {
         (num_known([name.strip(' "') for name in line.split(delimiter)]), line.count(delimiter)): (delimiter, line)
         for line in reversed([line[:_LONGEST] for line in lines])
@@ -258,87 +294,3 @@ def _delimiter(lines: list[str]) -> tuple[str, bool]:
     best = max(counts, default=(0, 0))
     delimiter, line = counts[best] if best[0] > 1 else (max(DELIMITERS, key=first.count), first)
     return delimiter, line.count(f"{delimiter} ") == line.count(delimiter) > 0
-
-
-def _rows(
-    path: Path, lines: "_Lines", above: list[str], *, delimiter: str, has_spaces: bool, num_skipped: int
-) -> Iterator[Numbered]:
-    csv.field_size_limit(MAX_ROW_BYTES)
-    texts = itertools.chain(above, lines.texts())
-    reader = csv.reader(texts, delimiter=delimiter, strict=True, skipinitialspace=has_spaces)
-    line = num_skipped + 1
-    try:
-        for cells in reader:
-            lines.num_bytes = 0
-            yield line, cells
-            line = num_skipped + reader.line_num + 1
-    except csv.Error as error:
-        fix = 'Write quotes inside a text twice (""), or save the data as JSON Lines.'
-        raise RowError(path, line, f"invalid CSV: {error}. {fix}") from error
-
-
-# Windows-1252 has single accents and punctuation between ASCII. Other old encodings have runs of such bytes, bytes
-# that Windows hardly uses, or the punctuation of Mac Roman from 0xD0 on.
-_NOT_WESTERN = re.compile(rb"[\x80-\xff]{3}|[\x81-\x84\x86-\x90\x98-\x9f\xd0-\xd6]|[\xa1-\xfe]{2}(?![A-Za-z])")
-
-
-def _decoded(line: bytes) -> str:
-    """A line in UTF-8, or else in Windows-1252, as Excel saves a CSV file in the West."""
-    try:
-        return line.decode()
-    except UnicodeDecodeError:
-        if _NOT_WESTERN.search(line):
-            raise
-        return line.decode("cp1252")
-
-
-class _Lines:
-    """The lines of a stream, whatever their ends: Windows, Unix or the old Mac's.
-
-    Attributes:
-        num_bytes: read since the caller set it to 0, at the end of each row.
-    """
-
-    def __init__(self, path: Path, stream: BinaryIO) -> None:
-        self._path = path
-        self._stream = stream
-        self._number = 0
-        self._lines = self._split()
-        self.num_bytes = 0
-
-    def texts(self) -> Iterator[str]:
-        """The lines that were not read yet.
-
-        Raises:
-            RowError: a line is in an unknown encoding, or a row is longer than the limit.
-        """
-        for line in self._lines:
-            self._number += 1
-            try:
-                text = _decoded(line)
-            except UnicodeDecodeError as error:
-                place = f"byte 0x{line[error.start]:02x} at column {error.start + 1}"
-                fix = 'In Excel, save the file as "CSV UTF-8".'
-                raise RowError(self._path, self._number, f"{place} is not valid UTF-8. {fix}") from error
-            self._add(len(line))
-            yield text
-
-    def _split(self) -> Iterator[bytes]:
-        rest = b""
-        while piece := self._stream.readline(MAX_ROW_BYTES):
-            *lines, rest = (rest + piece).splitlines(keepends=True)
-            yield from lines
-            if rest.endswith(b"\n"):
-                yield rest
-                rest = b""
-            elif len(rest) > MAX_ROW_BYTES:
-                self._add(len(rest))
-        if rest:
-            yield rest
-
-    def _add(self, num_bytes: int) -> None:
-        self.num_bytes += num_bytes
-        if self.num_bytes > MAX_ROW_BYTES:
-            problem = f"the row that ends here is longer than the limit of {MAX_ROW_BYTES:,} bytes."
-            fix = 'Check whether a quote (") is missing, or save the data as JSON Lines.'
-            raise RowError(self._path, max(self._number, 1), f"{problem} {fix}")

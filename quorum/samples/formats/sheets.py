@@ -16,7 +16,7 @@ import re
 import warnings
 import zipfile
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -47,6 +47,8 @@ def value_of_cell(cell: str) -> Any:
     """The value of a cell: None for an empty one, a list if it is one of texts or objects in JSON, or else the text."""
     if cell in EMPTY:
         return None
+    if cell[0] not in "[='":
+        return cell
     if cell.startswith(_JSON_LISTS):
         try:
             return from_json(cell)
@@ -93,6 +95,7 @@ _DATE = re.compile(
     r"\d\d?-(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)|(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug)-\d\d"
 )
 _ERRORS = ("#DIV/0!", "#NAME?", "#NUM!", "#REF!", "#VALUE!")
+_ANSWERS_AND_SOLUTIONS = (*NAMES["expected_answer"], *NAMES["generation"])
 _SCORES = (*NAMES["reward_model_score"], "temperature", "probability", "confidence", "reward")
 _COMMA = re.compile(
     r"\s*-?(?:\d+,(?:\d{1,2}|\d{4,})|0,\d+|\d{1,3}(?:[.\s'’]\d{3})+,\d+)\s*"
@@ -127,14 +130,17 @@ def table_records(
     if ahead and all(_UNIT.fullmatch(_text(cell)) for cell in ahead[0][1]):
         del ahead[0]
     is_european = _has_decimal_commas(names, [cells for _, cells in ahead], has_commas=has_commas)
+    value = _european_value if is_european else _value
+    checked = [i for i, name in enumerate(names) if column_named(_ANSWERS_AND_SOLUTIONS, [name]) is not None]
     below: list[Numbered] = []  # totals and notes, unless more rows follow
     for row in itertools.chain(ahead, rest):
         if row[1] == header:
             continue  # as on every printed page
         below.append(row)
         if not _is_summary(row[1]) or len(below) > _MOST_BELOW:
-            yield from ((row[0], _record(path, row, names, is_european=is_european)) for row in below)
-            below = []
+            for each in below:
+                yield each[0], _record(path, each, names, checked, value)
+            below.clear()
 
 
 def header_row(rows: Sequence[Cells]) -> int | None:
@@ -188,14 +194,18 @@ def _letters(number: int) -> str:
     return (_letters(number // 26 - 1) if number >= 26 else "") + chr(ord("A") + number % 26)
 
 
-def _record(path: Path, row: Numbered, names: list[str], *, is_european: bool) -> dict[str, Any] | RowError:
+def _record(
+    path: Path, row: Numbered, names: list[str], checked: list[int], value: Callable[[Any], Any]
+) -> dict[str, Any] | RowError:
+    """The values of a row by their names. Spreadsheets may have spoilt the cells at the `checked` places."""
     line, cells = row
-    if _width(cells) > len(names) or len(cells) < len(names):
+    if len(cells) < len(names) or (len(cells) > len(names) and _width(cells) > len(names)):
         problem = f"the row has {len(cells)} cells, but the header has {len(names)}. Put texts with commas in"
         return RowError(path, line, f'{problem} quotes ("...").')
-    if fault := next(filter(None, map(_fault, names, cells)), None):
-        return RowError(path, line, f"{fault} Format the column as text, and enter the value again.")
-    return {name: _value(cell, is_european=is_european) for name, cell in zip(names, cells, strict=False)}
+    for place in checked:
+        if fault := _fault(names[place], cells[place]):
+            return RowError(path, line, f"{fault} Format the column as text, and enter the value again.")
+    return dict(zip(names, map(value, cells), strict=False))
 
 
 def _fault(name: str, cell: Any) -> str | None:
@@ -203,20 +213,23 @@ def _fault(name: str, cell: Any) -> str | None:
     is_date = isinstance(cell, _TIMES) or (isinstance(cell, str) and _DATE.fullmatch(cell))
     if is_date and column_named(NAMES["expected_answer"], [name]) is not None:
         return f"`{name}` is a date ({cell}), which spreadsheets make of answers such as 3/4."
-    if cell in _ERRORS and column_named((*NAMES["expected_answer"], *NAMES["generation"]), [name]) is not None:
+    if cell in _ERRORS:
         return f"`{name}` is {cell}, the error of a formula."
     return None
 
 
-def _value(cell: Any, *, is_european: bool) -> Any:
-    if isinstance(cell, _TIMES):
-        return str(cell)
-    if not isinstance(cell, str):
-        return cell
-    if is_european and (number := _WITH_COMMA.fullmatch(cell)):
-        whole, decimals = re.sub(r"[.\s'’]", "", number[1]), number[2]
-        return f"{whole}.{decimals}" if decimals else whole
-    return value_of_cell(cell)
+def _value(cell: Any) -> Any:
+    if isinstance(cell, str):
+        return value_of_cell(cell)
+    return str(cell) if isinstance(cell, _TIMES) else cell
+
+
+def _european_value(cell: Any) -> Any:
+    number = _WITH_COMMA.fullmatch(cell) if isinstance(cell, str) else None
+    if number is None:
+        return _value(cell)
+    whole, decimals = re.sub(r"[.\s'’]", "", number[1]), number[2]
+    return f"{whole}.{decimals}" if decimals else whole
 
 
 def _has_decimal_commas(names: list[str], rows: Sequence[Cells], *, has_commas: bool) -> bool:
@@ -236,7 +249,7 @@ def _is_noise(cells: Cells) -> bool:
 
 def _is_summary(cells: Cells) -> bool:
     """Whether a row may be below the table: a total or average, which has empty cells, or a note in a single cell."""
-    filled = [cell for cell in cells if _text(cell)]
+    filled = [cell for cell in cells if (cell.strip() if isinstance(cell, str) else cell is not None)]
     if not filled or len(filled) == len(cells) or not isinstance(filled[0], str):
         return False
     is_note = len(filled) == 1 and len(cells) >= _FEWEST_COLUMNS

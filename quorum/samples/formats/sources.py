@@ -1,6 +1,5 @@
 """The raw records of a file, one at a time: JSON, CSV, Excel, YAML, Parquet, Arrow, and the logs of inspect_ai."""
 
-import codecs
 import contextlib
 import gzip
 import io
@@ -20,6 +19,7 @@ from quorum.samples.formats.parquet import read_arrow, read_parquet
 from quorum.samples.formats.records import JsonValues, is_delimited, read_delimited, read_eval_log
 from quorum.samples.formats.run_folder import RunFolder, Selection, Skipped
 from quorum.samples.formats.sheets import ARCHIVE, read_workbook
+from quorum.samples.formats.text import UTF_16, Utf8
 
 STDIN = Path("-")
 MAX_RECORD_BYTES = 128 << 20  # a line of JSON, an object, or a document of YAML
@@ -46,7 +46,6 @@ _NO_PICKLES = (
 _HIDDEN = (".", "~$")  # as macOS and Excel leave them
 _UNORDERED = {".parquet", ".eval", ".xlsx", *_ARROW}  # formats that are not read from start to end
 _GZIP, _ZSTANDARD, _PARQUET, _BOM = b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"PAR1", b"\xef\xbb\xbf"
-_UTF_16 = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _NO_RECORD = re.compile(rb"\s*(?:```\s*\w*|#.*|//.*)?\s*", re.DOTALL)  # empty, a comment, or a fence of Markdown
 _LFS_POINTER = b"version https://git-lfs.github.com/spec/"
 _CORRUPT = (EOFError, gzip.BadGzipFile, zlib.error)
@@ -242,8 +241,8 @@ def _records(path: Path, stream: BinaryIO) -> Iterator[tuple[int, Raw]]:
         return _yaml(path, stream)
     if head.startswith(ARCHIVE):
         return read_workbook(path, stream)
-    if head.startswith(_UTF_16):
-        stream = io.BufferedReader(_Utf8(stream))
+    if head.startswith(UTF_16):
+        stream = io.BufferedReader(Utf8(stream))
         head = stream.peek(1024)
     if head.startswith(_BOM):
         stream.read(len(_BOM))
@@ -261,27 +260,6 @@ def _records(path: Path, stream: BinaryIO) -> Iterator[tuple[int, Raw]]:
         return _json_lines(path, stream)
     stream.read(len(b"".join(notes)))
     return _json_values(path, stream, first_line=len(notes) + 1)
-
-
-class _Utf8(io.RawIOBase):
-    """A stream in UTF-16, as Windows writes it, converted to UTF-8."""
-
-    def __init__(self, stream: BinaryIO) -> None:
-        self._parts = codecs.iterdecode(iter(lambda: stream.read(1 << 16), b""), "utf-16")
-        self._left = b""
-
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: Any) -> int:
-        while not self._left:
-            part = next(self._parts, None)
-            if part is None:
-                return 0
-            self._left = part.encode()
-        size = min(len(buffer), len(self._left))
-        buffer[:size], self._left = self._left[:size], self._left[size:]
-        return size
 
 
 @contextlib.contextmanager

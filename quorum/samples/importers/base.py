@@ -5,6 +5,7 @@ import re
 import unicodedata
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache
 from pathlib import Path
 from typing import Annotated, Any, Generic, TypeVar
 
@@ -46,8 +47,7 @@ def number_as_text(value: object) -> object:
 
 def _answer_text(value: object) -> object:
     """Turn numbers into text and empty text into None. Other types pass through, and validation rejects them."""
-    text = number_as_text(value)
-    return text.strip() or None if isinstance(text, str) else text
+    return (value.strip() or None) if isinstance(value, str) else number_as_text(value)
 
 
 def _question_text(value: object) -> object:
@@ -91,6 +91,8 @@ _PERCENT = re.compile(r"\s*(\d+(?:\.\d+)?)\s?%\s*")
 def as_number(value: object) -> object:
     """Write a decimal comma, as in CSV files from a European Excel, as a point, and `85%` as 0.85."""
     if not isinstance(value, str):
+        return value
+    if "," not in value and "%" not in value:
         return value
     text = _DECIMAL_COMMA.sub(r"\1.\2", value)
     return str(float(percent[1]) / 100) if (percent := _PERCENT.fullmatch(text)) else text
@@ -205,6 +207,7 @@ class Origin:
         return self.numbering.lists[key]
 
 
+@lru_cache(maxsize=16)  # each sample of a problem has the same text
 def text_id(text: str) -> str:
     """An id derived from the problem text, the same on every machine."""
     return hashlib.sha256(_plain(text.strip()).encode()).hexdigest()[:12]

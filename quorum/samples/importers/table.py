@@ -37,7 +37,6 @@ from quorum.samples.importers.base import (
     as_grade,
     as_number,
     number_as_text,
-    present,
 )
 
 ROW_ID = "row_id"  # an `id` that may belong to the row and not to the problem
@@ -53,6 +52,8 @@ _MARKED = re.compile(r"\s*(?:####|<answer>|(?:the |my |final )*answer\b|A:)", re
 
 def as_text(value: object) -> object:
     """A number or a truth value as text, and NaN as None. A list holds spellings of one answer, or its parts."""
+    if isinstance(value, str):
+        return value
     if isinstance(value, list) and len(value) == 2 and isinstance(value[0], str) and isinstance(value[1], list | None):
         return value[0]  # a text with its value, as in TheoremQA
     if isinstance(value, list) and value and all(isinstance(part, str | int | float) for part in value):
@@ -72,6 +73,8 @@ def _as_reference(value: object) -> object:
 
 def as_solution(value: object) -> object:
     """The text of a solution, which may be a message or a list of steps. Null, as for a failed request, is empty."""
+    if isinstance(value, str):
+        return value
     value = solution_text(value)
     if isinstance(value, dict):
         return value
@@ -240,10 +243,10 @@ class TableLayout:
                 value = sample.node
             if value is not None or (name in ("generation", "predicted_answer") and self._has(sample, path)):
                 fields[name] = value
-        if fields.get("expected_answer") is not None and not are_grades([fields.get("symbolic_correct", True)]):
+        has_both = "symbolic_correct" in fields and fields.get("expected_answer") is not None
+        if has_both and not are_grades([fields["symbolic_correct"]]):
             del fields["symbolic_correct"]  # such as "[invalid]"; the expected answer decides anyway
-        is_textless = isinstance(solution_text(fields.get("generation")), dict) or not fields.keys() & _OWN[1:]
-        if self.scope and is_textless and isinstance(sample.node, dict):
+        if self.scope and isinstance(sample.node, dict) and _is_textless(fields):
             raise ValueError(f"sample {sample.branches[-1].place} has no text; it has only {shown_keys(sample.node)}")
         if self.has_prompts and isinstance(text := as_solution(fields.get("generation")), str):
             fields["generation"] = text[prompt_length(text, str(question_text(fields.get("problem")) or "")) :]
@@ -283,6 +286,10 @@ class TableLayout:
         return frozenset((*own, *NAMES, ROW_ID, "seed", "temperature"))
 
 
+def _is_textless(fields: Fields) -> bool:
+    return isinstance(solution_text(fields.get("generation")), dict) or not fields.keys() & _OWN[1:]
+
+
 def _is_answer_in_words(fields: Fields) -> bool:
     """Whether a finished solution is only a word or two, such as `east`. Numbers and formulas are extracted."""
     text = fields.get("generation")
@@ -313,17 +320,20 @@ def _total(value: Any) -> Any:
 
 def _row(record: TableRecord, problem_id: str, sample: int, origin: Origin) -> Fields:
     """Other columns are kept if they hold a text, a number or the scores of steps."""
-    fields = {name: value for name, value in (record.model_extra or {}).items() if _is_kept(value)}
-    fields |= {name: value for name, value in vars(record).items() if value is not None and name not in _OWN}
-    fields |= {name: getattr(record, name) for name in _OWN[1:] if name in record.model_fields_set}
-    if record.generation and has_open_brace(record.predicted_answer or ""):  # the text has the whole answer
-        del fields["predicted_answer"]
+    fields = {name: value for name, value in (record.model_extra or {}).items() if isinstance(value, _KEPT)}
+    values, given = vars(record), record.model_fields_set
+    for name in given.intersection(values):
+        if values[name] is not None or name in _OWN[1:]:
+            fields[name] = values[name]
+    fields.pop(ROW_ID, None)
     fields.pop("reward_model_score", None)
-    return fields | present(id=problem_id, sample=sample, reward_model_score=origin.scores(record.reward_model_score))
+    if record.generation and record.predicted_answer and has_open_brace(record.predicted_answer):
+        del fields["predicted_answer"]  # the text has the whole answer
+    if (score := origin.scores(record.reward_model_score)) is not None:
+        fields["reward_model_score"] = score
+    fields.update(id=problem_id, sample=sample, problem=record.problem)
+    return fields
 
 
 _OWN = (ROW_ID, "generation", "predicted_answer")  # for the last two, null differs from absent
-
-
-def _is_kept(value: object) -> bool:
-    return isinstance(value, str | int | float | tuple)
+_KEPT = (str, int, float, tuple)

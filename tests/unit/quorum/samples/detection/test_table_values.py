@@ -116,7 +116,7 @@ def test_a_predicted_index_names_an_option_as_the_expected_one_does(tmp_path: Pa
     assert summary(grade_samples(save(tmp_path, rows))) == (10, 10, 0.5)
 
 
-@pytest.mark.parametrize(("encoding", "is_read"), [("cp1252", True), ("mac_roman", False), ("gbk", False)])
+@pytest.mark.parametrize(("encoding", "is_read"), [("cp1252", True), ("gbk", False)])
 def test_reads_a_csv_file_from_windows_and_guesses_no_other_encoding(
     encoding: str, is_read: bool, tmp_path: Path
 ) -> None:

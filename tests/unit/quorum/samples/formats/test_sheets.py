@@ -184,3 +184,11 @@ class TestExcel:
         row = ["How many pies?", "The answer is 3/4.", datetime.datetime(2024, 3, 4), 1]
         with pytest.raises(RowError, match=r'in sheet "Sheet1", .* save this sheet as CSV'):
             content(self.save(tmp_path / "samples.xlsx", list(self.ROWS), [self.ROWS[0], row]))
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "cp1252", "utf-16"])
+def test_the_first_accent_may_come_late(encoding: str, tmp_path: Path) -> None:
+    lines = [f"How many pens has child {n}?,{'We add them up. ' * 200}It is 5.,5\n" for n in range(100)]
+    last = "What do Zoé’s $3 × \\frac{1}{2}$ pens cost?"
+    (tmp_path / "a.csv").write_bytes(f"question,response,answer\n{''.join(lines)}{last},5,5\n".encode(encoding))
+    assert [row.problem for row in read_rows([tmp_path])][-1] == last

@@ -69,9 +69,9 @@ def test_reads_yaml(tmp_path: Path) -> None:
         ("a.csv", b'question,response\nq,r\nq,"r\n', 3, "invalid CSV: unexpected end of data"),
         (
             "a.csv",
-            b"question,response\nq,r\nq,\xef\xff\xf2\xfc\n",
-            3,
-            "byte 0xef at column 3 is not valid UTF-8. In Excel",
+            b"question,response\nq,\xc3\xa9\nq,\xef\xff\xf2\xfc\n",
+            1,
+            "here or further down, is not valid UTF-8. In Excel",
         ),
         ("a.arrow", b"no arrow", 1, "the Arrow file is damaged"),
         ("a.png", b"\x89PNG\r\n\x1a\n\x00", 1, 'not JSON; it starts with "\ufffdPNG"'),
