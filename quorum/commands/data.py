@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorum.commands.files import OUTPUT_HELP, check_not_read
+from quorum.commands.files import OUTPUT_HELP, check_outputs
 from quorum.commands.options import add_field_argument, positive, seed
 from quorum.errors import InputError, unknown
 from quorum.reranking.display.numbers import counted
@@ -89,7 +89,7 @@ def run(args: argparse.Namespace) -> int:
         raise InputError(f"{args.name} never ends, so a file needs --limit, such as --limit 10000.")
     read = [file_and_slice(path)[0] for path in (*(args.input or [Path(args.name)]), *args.exclude)]
     read = [path for path in read if path == STDIN or path.exists()]
-    check_not_read(read, None if to_stdout else args.output, args.manifest)
+    check_outputs(read, None if to_stdout else args.output, args.manifest)
     num_rows = write_records(_lines(rows, args.manifest), args.output)
     skipped = f"; {counted(counts.num_bad_rows, 'bad row')} skipped" if counts.num_bad_rows else ""
     if left_out:

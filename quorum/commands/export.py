@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
-from quorum.commands.files import check_not_read, print_counts
+from quorum.commands.files import check_outputs, print_counts
 from quorum.commands.grade import read_graded
 from quorum.commands.options import (
     add_grade_arguments,
@@ -137,7 +137,7 @@ def _shares(text: str) -> Bounds:
 
 
 def run(args: argparse.Namespace) -> int:
-    check_not_read([*args.files, args.references], args.output, *(seed_files(args.output) if args.output else ()))
+    check_outputs([*args.files, args.references], args.output, *(seed_files(args.output) if args.output else ()))
     counts = ReadCounts()
     if args.to in TRAINING_FORMATS:
         from quorum.models.prompts import SolutionPrompt

@@ -3,7 +3,7 @@
 import argparse
 from pathlib import Path
 
-from quorum.commands.files import OUTPUT_HELP, check_not_read, print_counts
+from quorum.commands.files import OUTPUT_HELP, check_outputs, print_counts
 from quorum.commands.options import add_read_arguments, read_options
 from quorum.samples import ReadCounts, read_rows, write_rows
 from quorum.terminal import with_progress
@@ -18,7 +18,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
-    check_not_read(args.files, args.output)
+    check_outputs(args.files, args.output)
     counts = ReadCounts()
     rows = read_rows(args.files, options=read_options(args), counts=counts)
     write_rows(with_progress(rows), args.output)

@@ -11,6 +11,7 @@ from typing import Any, Literal, Self, cast
 SCORE, LOGIT, KIND = "reward_model_score", "reward_model_logit", "score_kind"  # fields of a row
 MIN_LOGIT, MAX_LOGIT = -700.0, 14.0  # beyond these, a sigmoid is within 1e-6 of 0 or 1
 MAX_REWARD = 1e30  # stands for an infinite one
+SMALLEST, LARGEST = math.ulp(0.0), math.nextafter(1.0, 0.0)  # scores with a finite logit
 ROUNDING = 2e-6  # by which a score in a file may differ from what its logit gives
 
 Kind = Literal["reward", "product"]
@@ -44,6 +45,14 @@ def sigmoid(logit: float) -> float:
         return 1.0 / (1.0 + math.exp(-logit))
     odds = math.exp(logit)
     return odds / (1.0 + odds)
+
+
+def logit(score: float) -> float:
+    """log(score / (1 - score)), limited to finite values; or the raw reward behind the score."""
+    if (reward := raw_reward(score)) is not None:
+        return reward
+    score = min(max(score, SMALLEST), LARGEST)
+    return math.log(score) - math.log1p(-score)
 
 
 def strict_sigmoid(logit: float) -> float:
