@@ -22,7 +22,7 @@ from pydantic.fields import FieldInfo
 
 import quorum
 from quorum.api.sample_data import SampleOptions
-from quorum.cli import COMMANDS
+from quorum.cli import COMMANDS, add_command_arguments
 from quorum.loading.solving import check_options
 from quorum.server.app import create_app
 from quorum.server.routes.chat.request import ChatRequest
@@ -91,9 +91,9 @@ def commands() -> Iterator[str]:
 
 
 def parser_of(name: str) -> argparse.ArgumentParser:
-    module, text = COMMANDS[name]
+    _, text = COMMANDS[name]
     parser = argparse.ArgumentParser(add_help=False, description=f"{text[0].upper()}{text[1:]}.")
-    import_module(f"quorum.commands.{module}").add_arguments(parser)
+    add_command_arguments(parser, name)
     return parser
 
 

@@ -15,7 +15,7 @@ from importlib import resources
 from pathlib import Path
 from typing import Any
 
-from quorum.commands.files import check_file, check_not_read
+from quorum.commands.files import check_file, check_outputs
 from quorum.commands.model_options import add_device_argument
 from quorum.commands.options import add_grade_arguments, add_limit_argument, positive, sample_options
 from quorum.errors import InputError, unknown
@@ -273,7 +273,7 @@ def _train_reranker(args: argparse.Namespace) -> int:
 
     check_file(args.output)
     files = sample_files(args.files)
-    check_not_read([*files, args.references], args.output)
+    check_outputs([*files, args.references], args.output)
     reranker, notes = train_with_notes(files, scores=args.scores, progress=not args.quiet, options=sample_options(args))
     reranker.save(args.output)
     for line in (*notes, reranker.summary):
@@ -288,10 +288,11 @@ def _train_probe(args: argparse.Namespace) -> int:
     from quorum.api.sample_data import sample_files
     from quorum.evaluator.probe.train import train_probe
     from quorum.evaluator.training.graded_samples import grouped, read_samples
+    from quorum.models.model_folder import CARD, PROBE
     from quorum.samples import write_rows
 
     files, scored = sample_files(args.files), args.output / "scored.jsonl"
-    check_not_read(files, scored)
+    check_outputs(files, scored, args.output / PROBE, args.output / CARD)
     samples = list(read_samples(files))
     groups = grouped(samples)[: args.limit]
     with Progress(len(groups), "problems", doing="reading") as progress:
