@@ -22,8 +22,8 @@ data: [{path: solved.jsonl}]
 chat: true
 prompt: boxed
 batch: {tokens: 1024}
-optimizer: {lr: 2.0e-2, warmup_steps: 2}
-run: {max_steps: 60}
+optimizer: {lr: 1.0e-2, warmup_steps: 2}
+run: {max_steps: 100}
 """
 
 
@@ -41,7 +41,8 @@ def run_commands(page: str, *, without: str, url: str = "") -> None:
 
 
 def sometimes_right(body: dict[str, Any]) -> dict[str, Any]:
-    number = int(re.findall(r"Is (\d+) odd", str(body["messages"]))[0])
+    asked = re.search(r"Is (\d+) odd", str(body["messages"]))
+    number = int(asked[1]) if asked else 0  # a first request only tries the server
     is_wrong = body.get("seed", 1) % 3 == 0
     return {"content": f"The remainder is \\boxed{{{(number + is_wrong) % 2}}}"}
 
@@ -61,7 +62,7 @@ def test_the_papers_table() -> None:
 
 def test_training_on_a_csv(capsys: pytest.CaptureFixture[str]) -> None:
     save_tiny_model(Path("new"), chat=True, max_position_embeddings=1024, initializer_range=0.02)
-    write_problems(Path("solved.jsonl"), range(100))
+    write_problems(Path("solved.jsonl"), range(600, 700))
     Path("ssft.yaml").write_text(SSFT)
     assert main(["train", "ssft", "--config", "ssft.yaml", "-o", "ssft"]) == 0
     shutil.copytree("ssft/model", "Qwen/Qwen2.5-0.5B-Instruct", ignore=shutil.ignore_patterns("quorum.json"))
