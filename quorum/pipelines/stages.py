@@ -265,16 +265,20 @@ def _locked(folder: Path) -> AbstractContextManager[None]:
     return locked(folder) if is_first() else nullcontext()
 
 
-def start_pipeline(recipe: BaseModel, folder: Path) -> Path:
+def start_pipeline(recipe: BaseModel, folder: Path, *, results: Iterable[str] = ()) -> Path:
     """Write a pipeline's recipe into its folder, and return the folder for its stages.
 
+    Args:
+        results: names of the files and folders that the pipeline will write there.
+
     Raises:
-        InputError: the folder has another kind of run, another process is using it, or the GPUs are unusable.
+        InputError: the folder has files that the run would replace or is in use, or the GPUs are unusable.
     """
     check_gpus()
     stages = folder / "stages"
-    if (folder / "recipe.yaml").exists() and not stages.exists():
-        raise InputError(f"{folder} contains another kind of run. Choose an empty folder.")
+    taken = [name for name in ("recipe.yaml", *results) if (folder / name).exists()]
+    if taken and not stages.exists():
+        raise InputError(f"{folder} contains another kind of run, or your own {taken[0]}. Choose an empty folder.")
     with _locked(stages):  # keeps the recipe of a run that is using the folder
         if is_first():
             write_recipe(recipe, folder / "recipe.yaml")

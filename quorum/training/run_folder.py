@@ -34,12 +34,12 @@ from transformers.utils import logging
 
 from quorum.config import load_recipe, resolved, write_recipe
 from quorum.errors import InputError, QuorumError
-from quorum.models.model_folder import content_digest
+from quorum.models.model_folder import CARD, content_digest
 from quorum.runs.resuming import LOCK, differences, locked, read_record, write_record
 from quorum.samples.formats.sources import data_files
 from quorum.samples.write import atomic_file, remove_folder, remove_unfinished
 from quorum.training.processes import Process, noting_failure, this_process
-from quorum.training.settings import MEMORY_SETTINGS
+from quorum.training.settings import MEMORY_SETTINGS, TrainingRecipe
 
 NUM_KEPT = 2
 _PREFIX, _STATE = "step-", "state.json"
@@ -185,7 +185,7 @@ def open_run(folder: RunFolder, recipe: BaseModel, *, overwrite: bool) -> Iterat
             if folder.path.exists() and not folder.path.is_dir():
                 raise InputError(f"{folder.path} is a file. Choose a folder for the run.")
             stack.enter_context(locked(folder.path))
-            _check_content(folder)
+            _check_content(folder, recipe)
             for path in (folder.path, folder.checkpoints, folder.exports):
                 remove_unfinished(path)
             if overwrite or not (folder.checkpoints.exists() or folder.model.exists()):
@@ -229,12 +229,22 @@ def remove_checkpoints(folder: RunFolder) -> None:
             remove_folder(path)
 
 
-def _check_content(folder: RunFolder) -> None:
+def _check_content(folder: RunFolder, recipe: BaseModel) -> None:
     ours = (LOCK, f".{folder.recipe.name}.")  # the second is the start of a half-written recipe's name
-    if not folder.recipe.exists() and any(not path.name.startswith(ours) for path in folder.path.iterdir()):
+    if not _is_run(folder, recipe) and any(not path.name.startswith(ours) for path in folder.path.iterdir()):
         raise InputError(
             f"{folder.path} contains other files. Choose an empty folder, or the folder of a run to resume."
         )
+
+
+def _is_run(folder: RunFolder, recipe: BaseModel) -> bool:
+    """A `recipe.yaml` alone does not tell, since it may be the user's. A run writes one with every setting."""
+    if not folder.recipe.is_file():
+        return False
+    if folder.checkpoints.exists() or (folder.model / CARD).exists():
+        return True
+    keys = {line.partition(b":")[0] for line in folder.recipe.read_bytes().splitlines()}
+    return keys >= {name.encode() for name in type(recipe).model_fields if name in TrainingRecipe.model_fields}
 
 
 def _recipe_of(folder: RunFolder, recipe: BaseModel) -> dict[str, Any]:

@@ -48,7 +48,7 @@ def train(recipe: SelfTrainingRecipe, folder: Path, *, overwrite: bool = False) 
     recipe = with_problem_files(recipe)
     check_rounds(recipe)
     recipe = with_chat(recipe)
-    stages = start_pipeline(recipe, folder)
+    stages = start_pipeline(recipe, folder, results=("model", "analysis.md", "analysis.json"))
 
     rounds = [base_round(recipe)]
     done = run_stages(rounds[0].stages, stages, say=say, overwrite=overwrite)

@@ -76,7 +76,8 @@ def train(recipe: SequentialRecipe, folder: Path, *, overwrite: bool = False) ->
             say(choice_reason(result.output))
 
     stages = sequential_stages(recipe, used, chooses=chooses)
-    done = run_stages(stages, start_pipeline(recipe, folder), say=say, overwrite=overwrite, on_result=place)
+    stages_folder = start_pipeline(recipe, folder, results=(*PLACED.values(), "comparison.md", "comparison.json"))
+    done = run_stages(stages, stages_folder, say=say, overwrite=overwrite, on_result=place)
     if is_first():
         _finish(recipe, folder, done)
     return folder / GENERATOR

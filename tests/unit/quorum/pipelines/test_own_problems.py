@@ -133,3 +133,23 @@ def test_steps_and_epochs_replace_each_other() -> None:
     assert (run.max_steps, run.epochs) == (2, None)
     run = load_recipe(SequentialRecipe, Path("recipe.yaml"), ["evaluator.run.epochs=1"]).evaluator.run
     assert (run.max_steps, run.epochs) == (None, 1)
+
+
+@pytest.mark.parametrize("name", ["generator/notes.txt", "evaluator/notes.txt", "comparison.md"])
+def test_a_sequence_replaces_none_of_the_users_files(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    own = Path("out", name)
+    own.parent.mkdir(parents=True)
+    own.write_text("mine")
+    assert main(sequence.COMMAND) == 2
+    assert f"your own {own.parts[1]}" in capsys.readouterr().err
+    assert own.read_text() == "mine"
+
+
+def test_a_folder_with_the_users_recipe_is_not_taken_for_a_run(capsys: pytest.CaptureFixture[str]) -> None:
+    files = {"recipe.yaml": "model: {from: base}\ndata: [{path: train.jsonl}]\nrun: {epochs: 1}\n", "data.json": "[]"}
+    Path("mine").mkdir()
+    for name, text in files.items():
+        Path("mine", name).write_text(text)
+    assert main(["train", "ssft", "--config", "mine/recipe.yaml", "-o", "mine"]) == 2
+    assert "mine contains other files" in capsys.readouterr().err
+    assert {name: Path("mine", name).read_text() for name in files} == files
