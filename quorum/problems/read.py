@@ -239,6 +239,8 @@ class _ProblemReader:
         try:
             fields = mapped(record, self._options.fields) if self._options.fields else problem_set.fields(record)
             missing = {name: value for name, value in defaults.items() if fields.get(name) is None and value}
+            if isinstance(steps := fields.get("num_steps"), str) and steps.isdecimal():  # as in CSV
+                missing["num_steps"] = int(steps)
             row = ProblemRow.model_validate({**fields, **missing})
         except ValidationError as error:
             raise field_error(error, path, line, remedy=_REMEDY) from error

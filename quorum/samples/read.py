@@ -25,7 +25,7 @@ from quorum.samples.importers.nemo_skills import NEMO_SKILLS, check_same_problem
 from quorum.samples.importers.table import TableLayout
 from quorum.samples.importers.trainers import TRL, VERL
 from quorum.samples.key_table import KeyTable, Seen
-from quorum.samples.open_reasoning import OpenReasoning
+from quorum.samples.open_reasoning import OpenReasoning, Source
 from quorum.samples.rank_scores import score_fields, with_score_fields
 from quorum.samples.rows import (
     DEFAULT_OPTIONS,
@@ -311,7 +311,8 @@ class _Reader:
             self._counts.layouts.append(importer.names)
             self._counts.unread_columns = self._counts.unread_columns or list(importer.unread)
         numbering = cache(lambda step: Numbering(samples=self._shared[step].samples, ids=self._shared[step].ids))
-        mend = partial(open_reasoning, is_run=steps.is_run or importer is VERL or importer is TRL)
+        source: Source = "run" if steps.is_run else "other"
+        mend = partial(open_reasoning, source="trainer" if importer is VERL or importer is TRL else source)
         held: RowError | None = None  # about a record without samples, which may be the last one
         for number, (line, raw) in enumerate(itertools.chain(found.ahead, records)):
             if held is not None:

@@ -89,3 +89,9 @@ def test_a_files_name_decides_its_split():
     assert ids("train.jsonl", "test.jsonl", split="test", problem_set=SETS["gsm8k"]) == ["gsm8k-test-0"]
     with pytest.raises(InputError, match=r"unknown split 'test'.*train"):
         ids("train.jsonl", split="test")
+
+
+def test_problems_that_data_wrote_as_csv_can_be_read():
+    for name in ("arith.csv", "arith.jsonl"):
+        assert main(["data", "arith", "--limit", "3", "-o", name]) == 0
+    assert list(read_problems([Path("arith.csv")])) == list(read_problems([Path("arith.jsonl")]))

@@ -175,6 +175,12 @@ def test_a_table_may_have_lost_the_reasoning_that_its_prompts_open(has_reasoning
     assert sum(row.generation.startswith("<think>") for row in rows) == num_open
 
 
+def test_a_base_model_may_ignore_the_tags_that_its_prompt_explains():
+    prompt = "Reason within <think> </think> tags.\nUser: What is {} + 100?\nAssistant: <think>"
+    rows = read_records([{"prompt": prompt.format(n), "response": reply(10, n), "global_step": 10} for n in range(8)])
+    assert not any(row.generation.startswith("<think>") for row in rows)
+
+
 def test_trl_may_store_each_message_as_json(tmp_path):
     chats = trl_chats(
         lambda step, n: {"content": f"It is {n + 100 * (n < NUM_RIGHT[step])}.", "reasoning_content": "Hm."}
