@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from quorum.errors import explained_imports
-from quorum.loading.by_name import asks_generator, uses_http
+from quorum.loading.by_name import asks_generator, is_model, uses_http
 from quorum.loading.solving import NoGenerator, load_models, named_evaluator
 from quorum.models import Evaluator
 from quorum.server.worker import Models
@@ -48,7 +48,7 @@ class NamedModels:
         """Modules that are slow to import, for the process that workers are forked from."""
         modules = {"quorum.loading.serving"}
         for name in filter(None, (self.generator, self.named_evaluator)):
-            if name == NONE:
+            if name == NONE or not is_model(name):
                 continue
             if asks_generator(name):
                 modules.add("quorum.evaluator.generative.methods")
