@@ -140,7 +140,7 @@ class DrainingServer(uvicorn.Server):
             for line in self._service.first_lines:
                 print(inert(line), file=sys.stderr)
             print("ready", file=sys.stderr, flush=True)
-        return worker.failure is not None or await super().on_tick(counter)
+        return self._service.failure is not None or await super().on_tick(counter)
 
 
 def serve(app: FastAPI, settings: ServeSettings) -> None:
@@ -179,8 +179,8 @@ def serve(app: FastAPI, settings: ServeSettings) -> None:
     gc.freeze()  # visiting all modules would delay requests by up to 80 ms
     with asyncio.Runner(loop_factory=config.get_loop_factory()) as runner:
         runner.run(DrainingServer(config, service).serve(sockets=[listening]))
-    if service.worker.failure is not None:
-        raise service.worker.failure
+    if service.failure is not None:
+        raise service.failure
 
 
 def _listen(settings: ServeSettings) -> socket.socket:

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import math
 import time
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
@@ -29,7 +30,7 @@ from quorum.server.settings import ServeSettings
 from quorum.server.worker import Event
 from quorum.server.worker.process import Events, ShuttingDown, TimeLimit, WorkerLost, WorkerProcess, next_event
 from quorum.server.worker.rescue import arrived_samples
-from quorum.solving.defaults import TIMEOUT_S, Defaults, summary
+from quorum.solving.defaults import Defaults, summary
 from quorum.solving.options import NONE, SolverOptions
 
 VOTE_S = 3.0  # after the time limit, to choose without the scores
@@ -76,6 +77,11 @@ class Service:
     @cached_property
     def defaults(self) -> dict[str, Any]:
         return request_defaults(self.settings)
+
+    @property
+    def failure(self) -> Exception | None:
+        """Why the server cannot go on."""
+        return self.worker.failure or self.text_worker.failure
 
     @property
     def default_n(self) -> int:
@@ -127,12 +133,18 @@ class Service:
     async def first_load(self, request: Request, timeout_s: float | None = None) -> None:
         """Wait for the models if they have never been loaded. They decide the defaults of a request.
 
+        A default time limit starts only then.
+
         Raises:
-            HTTPException: 503 they are still loading at the request's time limit.
+            HTTPException: 503 they are still loading at a time limit that the request or the settings have set.
         """
-        if not self.worker.models:
-            deadline = context_of(request).started + (timeout_s or self.settings.timeout_s or TIMEOUT_S)
-            await unless_disconnected(request.receive, _until_ready(self.worker, deadline))
+        if self.worker.models:
+            return
+        context, limit_s = context_of(request), timeout_s or self.settings.timeout_s
+        await unless_disconnected(request.receive, _until_ready(self.worker, context.started + (limit_s or math.inf)))
+        if limit_s is None:
+            context.log_fields["loading_s"] = round(time.monotonic() - context.started, 6)
+            context.started = time.monotonic()
 
     async def vote_after_crash(
         self, context: RequestContext, seen: Sequence[Event], fields: dict[str, Any], *, chat: Mapping[str, Any] | None
@@ -158,6 +170,7 @@ class Service:
         self, request: Request, task: str, fields: dict[str, Any], *, texts: Sequence[str]
     ) -> dict[str, Any]:
         """Run a job in which the evaluator reads some texts. Each counts as one token of the API key's budget."""
+        await self.first_load(request)
         deadline = time.monotonic() + score_timeout_s(self.settings, self.worker.sampling, sum(map(len, texts)))
         job = self.model_job(context_of(request), task, fields, num_tokens=len(texts), deadline=deadline)
         result = self._result_or_vote if task == "rerank" else _result

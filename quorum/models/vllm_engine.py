@@ -3,7 +3,6 @@
 import dataclasses
 import inspect
 import itertools
-import multiprocessing
 import os
 import threading
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -23,6 +22,7 @@ ENVIRONMENT = {
     "VLLM_LOGGING_STREAM": "ext://sys.stderr",  # standard output is for results
     "VLLM_LOGGING_LEVEL": "WARNING",
     "VLLM_NO_USAGE_STATS": "1",  # pipelines start vLLM without being asked, so it must not report to its makers
+    "PYTHONSAFEPATH": "1",  # its processes run `python -m` and `python -c`, which import from the current folder
 }
 DEFAULTS = {"max_model_len": -1}  # the model's context, or as much of it as fits
 FIXED = {"load_format": "safetensors", "trust_remote_code": False}  # nothing in a model's folder runs
@@ -70,8 +70,6 @@ class VllmEngine(BaseSampler):
                 raise InputError(f"vLLM's option {option} is always {FIXED[option]}, so that no code runs. Remove it.")
             raise InputError(str(unknown("vLLM option", option, sorted(known))).partition(" Available")[0])
         folder, tokenizer = existing_folder(name), load_tokenizer(name)
-        # A server runs its engine as a daemon, which Python forbids to have children. vLLM starts one for each GPU.
-        multiprocessing.current_process().daemon = False
         try:
             llm = vllm.LLM(model=name, **FIXED, **(DEFAULTS | options))
         except Exception as error:  # of many kinds

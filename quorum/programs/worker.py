@@ -1,16 +1,19 @@
 """A worker process of `pool.py`: `python -m quorum.programs.worker`.
 
-Reads a line of JSON per batch, [deadline in CPU seconds, [source, ...]], and writes a line of JSON, [[status, answer,
-[state, ...]], ...]. Its first line says that it is ready. It ends when its input ends, or at a limit on memory or CPU
-time.
+Its standard input is a socket with messages of JSON. For each batch, [deadline in CPU seconds, [source, ...]], it sends
+[[status, answer, [state, ...]], ...]. Its first message says that it is ready. It ends when the socket closes, or at a
+limit on memory or CPU time.
 """
 
+import contextlib
 import gc
 import json
 import os
 import resource
 import signal
-from typing import BinaryIO
+from multiprocessing.connection import Connection
+
+from quorum.programs.execution import execute
 
 MEMORY_BYTES = 512 * 2**20
 MAX_OPEN_FILES = 16
@@ -18,29 +21,27 @@ GARBAGE_THRESHOLD = 50_000  # the default spends a third of the time on compiled
 
 
 def main() -> None:
-    requests, replies = _take_over_pipes()
-    from quorum.programs.execution import execute
-
+    pipe = Connection(os.dup(0))
     gc.set_threshold(GARBAGE_THRESHOLD)
     execute("answer = sum([i for i in range(3)])")  # triggers late imports
+    _silence()
     _limit_process()
-    _reply(replies, "ready")
-    for line in requests:
-        deadline_s, sources = json.loads(line)
-        signal.setitimer(signal.ITIMER_PROF, deadline_s)  # the signal ends the process
-        executions = [execute(source) for source in sources]
-        signal.setitimer(signal.ITIMER_PROF, 0)
-        _reply(replies, [(e.status, e.answer, e.states) for e in executions])
+    with contextlib.suppress(EOFError):
+        _reply(pipe, "ready")
+        while True:
+            deadline_s, sources = json.loads(pipe.recv_bytes())
+            signal.setitimer(signal.ITIMER_PROF, deadline_s)  # the signal ends the process
+            executions = [execute(source) for source in sources]
+            signal.setitimer(signal.ITIMER_PROF, 0)
+            _reply(pipe, [(e.status, e.answer, e.states) for e in executions])
 
 
-def _take_over_pipes() -> tuple[BinaryIO, BinaryIO]:
-    """Keep private copies of the pipes to the parent, and point standard input, output and error to the null device."""
-    requests, replies = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
+def _silence() -> None:
+    """Point standard input, output and error to the null device. Until then, the parent's user sees errors."""
     null = os.open(os.devnull, os.O_RDWR)
     for descriptor in (0, 1, 2):
         os.dup2(null, descriptor)
     os.close(null)
-    return requests, replies
 
 
 def _limit_process() -> None:
@@ -57,9 +58,8 @@ def _limit_process() -> None:
         resource.setrlimit(kind, (lowest, lowest))
 
 
-def _reply(pipe: BinaryIO, message: object) -> None:
-    pipe.write(json.dumps(message, separators=(",", ":"), allow_nan=False).encode() + b"\n")
-    pipe.flush()
+def _reply(pipe: Connection, message: object) -> None:
+    pipe.send_bytes(json.dumps(message, separators=(",", ":"), allow_nan=False).encode())
 
 
 if __name__ == "__main__":

@@ -11,14 +11,14 @@ from dataclasses import dataclass
 from itertools import islice
 from multiprocessing import connection
 from multiprocessing.connection import Connection
-from multiprocessing.process import BaseProcess
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Generic, Self, TypeVar
 
 from quorum.errors import QuorumError
-from quorum.runs.children import THREADS, start_child
+from quorum.runs.children import THREADS, function_child
 from quorum.runs.gpus import VISIBLE, gpus_of_worker
+from quorum.runs.supervisor import StartFailed, Supervisor
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")
@@ -47,30 +47,24 @@ def num_workers() -> int:
 
 @dataclass(slots=True)
 class _Worker:
-    """A process, the pipe to it, and the item it is working on. It sends None once it has started."""
+    """A place in the pool with its share of the GPUs, and the item that its process is working on."""
 
-    process: BaseProcess
-    pipe: Connection
-    slot: int  # a replacement gets the slot, and with it the GPUs
+    supervisor: Supervisor
     item: tuple[int, Any] | None = None
-    has_started: bool = False
-
-    def check_start(self) -> bool:
-        """Whether the process has started. A dead one counts too; `send` notices."""
-        if not self.has_started and self.pipe.poll():
-            with contextlib.suppress(EOFError, OSError):
-                self.pipe.recv()
-            self.has_started = True
-        return self.has_started
 
     def send(self, function: Callable[[Any], Any], item: tuple[int, Any]) -> bool:
         """Start work on an item; False if the process is dead."""
         try:
-            self.pipe.send((function, item[1]))
-        except (BrokenPipeError, ConnectionResetError):
+            self.supervisor.pipe.send((function, item[1]))
+        except ConnectionError:
+            self.supervisor.lost()
             return False
         self.item = item
         return True
+
+    def stop(self) -> None:
+        self.item = None
+        self.supervisor.stop()
 
 
 class Pool:
@@ -81,7 +75,7 @@ class Pool:
 
     Args:
         gpus: to divide among the workers, each of which sees only its own; see `gpus_of_worker`.
-        preload: see `start_child`.
+        preload: see `function_child`.
     """
 
     def __init__(self, workers: int, *, gpus: Sequence[str] = (), preload: Sequence[str] | None = None) -> None:
@@ -104,7 +98,7 @@ class Pool:
                 other processes work.
 
         Raises:
-            QuorumError: an item killed its worker three times, often because memory ran out.
+            QuorumError: an item killed its worker three times, often because memory ran out, or no worker starts.
         """
         if self._num_workers == 1:
             yield from map(function, items)
@@ -148,27 +142,34 @@ class Pool:
 
     def free_worker(self) -> _Worker | None:
         """An idle worker, started if necessary. None if all are busy, or if this process can work while one starts."""
-        for worker in self._workers:
-            if worker.item is None and (worker.check_start() or not self.takes_part):
+        for worker in [worker for worker in self._workers if worker.item is None]:
+            if self._can_work(worker):
                 return worker
         if len(self._workers) >= self._num_workers - self.takes_part:
             return None
-        slot = min(set(range(self._num_workers)) - {worker.slot for worker in self._workers})
+        worker = _Worker(Supervisor(function_child(self._environment(len(self._workers)), preload=self._preload)))
+        self._workers.append(worker)
+        return worker if self._can_work(worker) else None
+
+    def _can_work(self, worker: _Worker) -> bool:
+        try:
+            worker.supervisor.start()
+        except StartFailed:
+            if not self.takes_part:
+                raise
+            self._workers.remove(worker)  # the others do its work
+            self._num_workers -= 1
+            return False
+        return not self.takes_part or worker.supervisor.is_ready()
+
+    def _environment(self, slot: int) -> dict[str, str]:
         environment = {THREADS: "1", **{name: value for name, value in os.environ.items() if not _RANK.match(name)}}
         if self._gpus:
             environment[VISIBLE] = ",".join(gpus_of_worker(slot, self._num_workers, self._gpus))
-        self._workers.append(_Worker(*start_child(environment, preload=self._preload), slot))
-        return None if self.takes_part else self._workers[-1]
+        return environment
 
     def busy_workers(self) -> list[_Worker]:
         return [worker for worker in self._workers if worker.item is not None]
-
-    def discard(self, worker: _Worker) -> None:
-        """Kill a worker. A new one replaces it when needed."""
-        self._workers.remove(worker)
-        worker.process.kill()
-        worker.process.join()
-        worker.pipe.close()
 
     def __enter__(self) -> Self:
         return self
@@ -177,9 +178,9 @@ class Pool:
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         for worker in self._workers:
-            worker.process.kill()  # all of them before waiting for any
-        for worker in list(self._workers):
-            self.discard(worker)
+            worker.supervisor.kill()  # all of them before waiting for any
+        for worker in self._workers:
+            worker.stop()
 
 
 class _Run(Generic[Item, Result]):
@@ -209,7 +210,7 @@ class _Run(Generic[Item, Result]):
         try:
             while True:
                 self._assign()
-                busy = {worker.pipe: worker for worker in self._pool.busy_workers()}
+                busy = {worker.supervisor.pipe: worker for worker in self._pool.busy_workers()}
                 if not busy and not self._waiting:
                     return
                 # While the workers work, read ahead, and then help them
@@ -223,7 +224,7 @@ class _Run(Generic[Item, Result]):
                     yield from self._received(busy[pipe])
         finally:
             for worker in self._pool.busy_workers():
-                self._pool.discard(worker)
+                worker.stop()
 
     def _take(self) -> bool:
         taken = list(islice(self._items, 1)) if self._may_take(self._num_taken) else []
@@ -235,25 +236,25 @@ class _Run(Generic[Item, Result]):
         while (self._waiting or self._take()) and (worker := self._pool.free_worker()):
             if worker.send(self._function, self._waiting[0]):
                 self._waiting.popleft()
-            else:
-                self._pool.discard(worker)
 
     def _received(self, worker: _Worker) -> Iterator[tuple[_Numbered[Item], tuple[Result] | None]]:
         """Handle a worker's result, error or death."""
         item = worker.item
         assert item is not None
         try:
-            answer = worker.pipe.recv()
+            answer = worker.supervisor.pipe.recv()
         except (EOFError, OSError):  # a worker that dies while sending leaves half a message
-            self._pool.discard(worker)
-            self._deaths[item[0]] += 1
+            if worker.supervisor.has_started:
+                self._deaths[item[0]] += 1
+            worker.item = None
+            worker.supervisor.lost()
             if self._deaths[item[0]] == MOST_DEATHS:
                 yield item, None
             else:
                 self._waiting.appendleft(item)
             return
         if answer is None:
-            worker.has_started = True
+            worker.supervisor.confirm()
             return
         worker.item = None
         is_result, value = answer

@@ -19,6 +19,7 @@ from typing import Any, TypeVar
 from quorum.errors import QuorumError
 from quorum.runs.children import THREADS, start_child
 from quorum.runs.pool import num_workers
+from quorum.runs.supervisor import describe_exit
 
 Result = TypeVar("Result")
 
@@ -128,8 +129,7 @@ def _results(children: Sequence[tuple[BaseProcess, Connection]]) -> Mapping[int,
 
 def _death(process: BaseProcess) -> QuorumError:
     process.join()
-    code = process.exitcode or 0
-    how = f"was killed by signal {-code}, often because memory ran out" if code < 0 else f"ended with exit code {code}"
+    how = describe_exit(process.exitcode or 0)
     return QuorumError(f"a training process {how}. Run the same command again to resume from the last checkpoint.")
 
 

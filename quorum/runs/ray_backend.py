@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pickle
+import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, TypeVar
@@ -34,7 +35,7 @@ class RayBackend:
     def __call__(self, work: Callable[[Item], None], items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:
         """Yield each item when it is done, with False if it killed its worker three times."""
         if not ray.is_initialized():
-            ray.init(include_dashboard=False, log_to_driver=False, logging_level="error")
+            _connect()
         all_items = list(items)
         if not all_items:
             return
@@ -66,6 +67,13 @@ class RayBackend:
             max_restarts=-1,
             max_task_retries=-1,
         )
+
+
+def _connect() -> None:
+    """Ray lets its workers import from the current folder. They may only do so if this process does."""
+    is_on_path = os.getcwd() in map(os.path.abspath, sys.path)
+    with contextlib.chdir(os.curdir if is_on_path else os.sep):
+        ray.init(include_dashboard=False, log_to_driver=False, logging_level="error")
 
 
 class _Attempts:

@@ -22,7 +22,7 @@ class RequestContext:
         request_id: the client's `X-Request-ID` if it is safe to log, else a new ID.
         trace_id: from a valid `traceparent` header. Source: W3C Trace Context, section 3.2.
         caller: the API key that sent the request.
-        started: when it arrived, by `time.monotonic`.
+        started: when it arrived, or when the models that it waited for had loaded; by `time.monotonic`.
         log_fields: extra fields for the request's log line.
         is_private: it says `store: false`, so none of its text may reach the history, the cache or the log.
         on_body: called when the request's body has arrived.

@@ -17,6 +17,7 @@ from concurrent.futures import CancelledError, ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import asdict, replace
 from functools import partial
+from multiprocessing.connection import Connection
 from typing import Any
 
 from pydantic_core import from_json
@@ -51,10 +52,15 @@ _WARM_UP_TOKENS = 4
 _WARM_UP_QUESTION = "Tom has 2 apples and buys 3 more. How many apples does he have?"
 
 
-def main(connection: socket.socket, load: Callable[[], Models]) -> None:
-    """Load the models, report `ready` and work until the server closes the connection."""
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches every process of the terminal; the server handles it
-    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+def main(pipe: Connection, *, load: Callable[[], Models]) -> None:
+    """Load the models, report `ready` and work until the server closes the connection.
+
+    The server finishes its requests after SIGTERM, and then kills this process. So a signal to the server's process
+    group must reach neither it nor its children, and one to each of the server's processes must not end it.
+    """
+    os.setsid()
+    signal.signal(signal.SIGTERM, lambda *_: None)  # children would inherit SIG_IGN
+    connection = socket.socket(fileno=os.dup(pipe.fileno()))
     send = Sender(connection)
     log = logging.getLogger("quorum")
     log.handlers, log.propagate = [ServerLog(send)], False

@@ -1,18 +1,17 @@
-"""The server's side of a worker process: start it, replace it when it dies, send it jobs and receive their events."""
+"""The server's side of a worker process: keep it running, send it jobs and receive their events."""
 
 import asyncio
 import itertools
 import json
 import logging
 import math
-import multiprocessing
+import os
 import socket
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import asdict
-from multiprocessing.context import ForkServerContext
-from multiprocessing.process import BaseProcess
+from functools import partial
 from operator import itemgetter
 from typing import Any
 
@@ -22,14 +21,14 @@ from starlette.exceptions import HTTPException
 from quorum.errors import InputError, QuorumError
 from quorum.models.caller import refusal
 from quorum.models.protocols import MAX_TOKENS
+from quorum.runs.children import Child
+from quorum.runs.supervisor import Supervisor
 from quorum.server.errors import retry_later
 from quorum.server.metrics import ServerMetrics
 from quorum.server.worker import Event, Models
 from quorum.server.worker.main import LOGGED_EVENTS, main
 from quorum.solving.defaults import Defaults
 
-FIRST_PAUSE_S = 0.05  # before a dead process is replaced; doubles until one becomes ready
-LONGEST_PAUSE_S = 10.0
 MAX_MESSAGE = 2**30  # bytes; a solve of 256 long samples takes a few million
 DEFAULT_SAMPLING: dict[str, Any] = {
     **asdict(Defaults()),
@@ -80,15 +79,13 @@ class WorkerProcess:
         fit_samples: Callable[[dict[str, Any]], int] = itemgetter("n"),
     ) -> None:
         self._load, self._fit_samples = load, fit_samples
-        self._context = _forkserver(preload)
+        child = Child(partial(main, load=load), dict(os.environ), [main.__module__, *preload], name=PROCESS_NAME)
+        self._supervisor = Supervisor(child, name="the server's worker process")
         self._metrics = metrics
         self._jobs: dict[int, Events] = {}
         self._private: set[int] = set()  # the numbers of private jobs
         self._numbers = itertools.count()
-        self._process: BaseProcess | None = None
         self._writer: asyncio.StreamWriter | None = None
-        self._pause_s = FIRST_PAUSE_S
-        self._is_closed = False
         self._running: asyncio.Task[None] | None = None
         self.models: dict[str, Any] = {}  # names and notices, once loaded
         self.sampling = DEFAULT_SAMPLING  # of the generator, once loaded
@@ -96,7 +93,7 @@ class WorkerProcess:
         self.has_model_server = False  # the generator is behind a URL
         self.is_ready = False
         self.is_ending = False  # see `end_jobs`
-        self.failure: QuorumError | None = None  # why the first process could not load its models
+        self.failure: Exception | None = None  # why no process could ever load the models
 
     def start(self) -> None:
         """Start the process in the background. Call this from the event loop."""
@@ -104,15 +101,10 @@ class WorkerProcess:
 
     def close(self) -> None:
         """Kill the process."""
-        self._is_closed = True
         self.is_ready = False
+        self._supervisor.close()
         if self._running is not None:
             self._running.cancel()
-        if self._writer is not None:
-            self._writer.close()
-        if self._process is not None:
-            self._process.kill()
-            self._process.join(5)
 
     def end_jobs(self) -> None:
         """Tell the requests of all jobs that their time is up, because the server shuts down."""
@@ -150,31 +142,30 @@ class WorkerProcess:
             self._writer.write(to_json(message) + b"\n")
 
     async def _run(self) -> None:
-        loop = asyncio.get_running_loop()
-        while True:
-            connection, process = await loop.run_in_executor(None, self._start_process)
-            reader, self._writer = await asyncio.open_unix_connection(sock=connection, limit=MAX_MESSAGE)
+        try:
+            while self.failure is None:
+                await asyncio.to_thread(self._supervisor.start)
+                await self._read_events()
+                self.is_ready = False
+                self._lose_jobs(await asyncio.to_thread(self._supervisor.lost))
+        except Exception as error:  # this task has nobody else to raise it to
+            self.failure = error
+        finally:
+            self._supervisor.close()
+
+    async def _read_events(self) -> None:
+        """Until the process ends."""
+        connection = socket.socket(fileno=os.dup(self._supervisor.pipe.fileno()))
+        reader, writer = await asyncio.open_unix_connection(sock=connection, limit=MAX_MESSAGE)
+        self._writer = writer
+        try:
             with suppress(OSError):
                 async for line in reader:
-                    self._receive(*json.loads(line))
-            self._writer.close()
+                    if line.endswith(b"\n"):  # a process that dies while sending leaves half a line
+                        self._receive(*json.loads(line))
+        finally:
             self._writer = None
-            await loop.run_in_executor(None, process.join)
-            self._lose_jobs(process.exitcode)
-            if not self.models and self.failure is None and (process.exitcode or 0) > 0:  # not by a signal
-                self.failure = QuorumError("the worker process could not start; its error is above.")
-            await asyncio.sleep(self._pause_s)
-            self._pause_s = min(2 * self._pause_s, LONGEST_PAUSE_S)
-
-    def _start_process(self) -> tuple[socket.socket, BaseProcess]:
-        ours, theirs = socket.socketpair()
-        process = self._context.Process(target=main, args=(theirs, self._load), name=PROCESS_NAME, daemon=True)
-        process.start()
-        theirs.close()
-        self._process = process
-        if self._is_closed:
-            process.kill()
-        return ours, process
+            writer.close()
 
     def _receive(self, number: int | None, event: str, fields: dict[str, Any]) -> None:
         is_private = bool(self._private) if number is None else number in self._private
@@ -196,7 +187,9 @@ class WorkerProcess:
                 self.sampling = fields["sampling"]
                 fields["sampling"] = {**self.sampling, "n": self._fit_samples(self.sampling)}
             self.has_model_server = fields["has_model_server"]
-            self.is_ready, self._pause_s = True, FIRST_PAUSE_S
+            self.is_ready = True
+            self._supervisor.confirm()
+            self._supervisor.gives_up = False  # the models have loaded once, so they may load again
             _LOG.info("text process started" if self._load is Models else "engine ready", extra={"fields": fields})
         elif event in LOGGED_EVENTS:
             _LOG.error(event, extra={"fields": fields})
@@ -208,20 +201,12 @@ class WorkerProcess:
             if not self.models:
                 self.failure = (InputError if fields["is_input"] else QuorumError)(fields["error"])
 
-    def _lose_jobs(self, exit_code: int | None) -> None:
-        self.is_ready = False
+    def _lose_jobs(self, exit_code: int) -> None:
         self._metrics.engine_deaths.inc()
         _LOG.error("engine died", extra={"fields": {"exit_code": exit_code, "num_jobs": len(self._jobs)}})
         for events in self._jobs.values():
             events.put_nowait(("lost", {}))
         self._jobs.clear()
-
-
-def _forkserver(preload: Sequence[str]) -> ForkServerContext:
-    """Fork from a process that has imported the modules and does nothing else, so no held lock is copied."""
-    context = multiprocessing.get_context("forkserver")
-    context.set_forkserver_preload(["quorum.server.worker.main", *preload])
-    return context
 
 
 class TimeLimit(HTTPException):
