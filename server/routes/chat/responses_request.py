@@ -9,7 +9,11 @@ from quorum.server.routes import Body, MaxTokens, Store, Text
 from quorum.server.routes.chat.request import MAX_MESSAGES, ChatRequest, Name, Part, only_text
 
 _STATEFUL = ("previous_response_id", "conversation", "prompt", "background")
-_IGNORED = ("include", "truncation", "max_tool_calls", "top_logprobs", "stream_options", "metadata")
+# A chat request has no such fields, or gives them another meaning, so a strict model server would refuse them.
+_IGNORED = (
+    *("access_programs", "background_options", "client_metadata", "context_management", "image", "include"),
+    *("max_tool_calls", "metadata", "stream_options", "top_logprobs", "truncation"),
+)
 
 
 class InputText(Part):
