@@ -50,10 +50,9 @@ LONGEST_CHOICE_S = 1.0  # of a request's time limit, for choosing from the sampl
 router = APIRouter(route_class=JsonRoute, tags=["Solve"])
 
 
-class SolveRequest(VoteOptions):
-    """A question and how to answer it."""
+class SolveOptions(VoteOptions):
+    """How to answer a question."""
 
-    question: QuestionText = Field(validation_alias=QUESTION_NAMES, description="May also be called `problem`.")
     n: NumSamples | None = Field(None, description="Number of solutions to sample. Default: the server's, usually 32.")
     temperature: Temperature | None = Field(
         None, description="0 is greedy decoding and requires `n` = 1. Default: the model's, usually 0.6."
@@ -93,7 +92,7 @@ class SolveRequest(VoteOptions):
         size = sample_size(server, model, n=self.n, max_tokens=self.max_tokens)
         stop = self.stop or self._default_stop(default_stop(server, model))
         settings = {
-            **{name: value for name, value in DEFAULTS.items() if name in SolveRequest.model_fields},
+            **{name: value for name, value in DEFAULTS.items() if name in SolveOptions.model_fields},
             **{name: model[name] for name in ("temperature", "top_p", "recalculate")},
             **request_defaults(server),
             **given_options(self),
@@ -111,6 +110,12 @@ class SolveRequest(VoteOptions):
         return None if needs_all else stop
 
 
+class SolveRequest(SolveOptions):
+    """A question and how to answer it."""
+
+    question: QuestionText = Field(validation_alias=QUESTION_NAMES, description="May also be called `problem`.")
+
+
 class QuestionRun:
     """One question of one request.
 
@@ -123,11 +128,12 @@ class QuestionRun:
         self,
         service: Service,
         context: RequestContext,
-        body: SolveRequest,
+        question: str,
+        body: SolveOptions,
         *,
         chat: Mapping[str, Any] | None = None,
     ) -> None:
-        self.service, self.context, self.question, self._chat = service, context, body.question, chat
+        self.service, self.context, self.question, self._chat = service, context, question, chat
         self.settings, size = body.settings(service.settings, service.worker.sampling)
         self._note, self._num_tokens = size.note, size.n * size.max_tokens
         timeout_s = body.timeout_s or solve_timeout_s(
@@ -307,7 +313,7 @@ async def solve(request: Request, body: SolveRequest) -> Response:
     """
     context_of(request).is_private = body.store is False
     await service_of(request).first_load(request, body.timeout_s)
-    run = QuestionRun(service_of(request), context_of(request), body)
+    run = QuestionRun(service_of(request), context_of(request), body.question, body)
     if body.stream:
         parts = _stream(run, return_candidates=body.return_candidates)
         await unless_disconnected(request.receive, anext(parts))

@@ -84,7 +84,7 @@ class SampledCompletion:
     ) -> None:
         if reason := body.why_no_vote():
             raise HTTPException(422, reason)
-        question = body.as_solve_request(is_greedy=is_direct or service.worker.sampling["temperature"] == 0)
+        options = body.solve_options(is_greedy=is_direct or service.worker.sampling["temperature"] == 0)
         chat: dict[str, Any] = {
             "earlier": body.earlier,
             "options": body.generator_options(),
@@ -98,8 +98,8 @@ class SampledCompletion:
                 for message in body.messages
             ]
         if is_direct:
-            question = question.model_copy(update={"n": 1, "strategy": VOTE, "stop": NONE})
-        self._run = QuestionRun(service, context, question, chat=chat)
+            options = options.model_copy(update={"n": 1, "strategy": VOTE, "stop": NONE})
+        self._run = QuestionRun(service, context, body.question, options, chat=chat)
         self.is_stored = service.history is not None and not context.is_private
         self._has_usage = body.stream_options is not None and body.stream_options.include_usage
         self.model = str(service.worker.models.get("generator"))

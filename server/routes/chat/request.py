@@ -25,7 +25,7 @@ from quorum.server.routes import (
     Timeout,
     VoteOptions,
 )
-from quorum.server.routes.solve import SolveRequest
+from quorum.server.routes.solve import SolveOptions
 from quorum.solving.options import OPTIONS
 
 MAX_MESSAGES = 2048
@@ -229,8 +229,8 @@ class ChatRequest(VoteOptions):
         """The body for the model server, when the request passes through."""
         return self.model_dump(exclude=set(VOTE_OPTIONS), exclude_unset=True)
 
-    def as_solve_request(self, *, is_greedy: bool = False) -> SolveRequest:
-        """The same question for `/v1/solve`.
+    def solve_options(self, *, is_greedy: bool = False) -> SolveOptions:
+        """The same options for `/v1/solve`.
 
         `n` = 1 means the server's default, because many clients always send it. A temperature or `top_p` of 0 asks for
         a repeatable answer, and gets a vote with the server's temperature and seed. Temperatures below 0.01 are rounded
@@ -254,7 +254,4 @@ class ChatRequest(VoteOptions):
             "strategy": self.strategy or (VOTE if self.is_structured else None),
         }
         given = {name: value for name, value in given.items() if value is not None}
-        # A chat message may be longer than a question.
-        return SolveRequest(question="-", stream=bool(self.stream), **given).model_copy(
-            update={"question": self.question}
-        )
+        return SolveOptions(stream=bool(self.stream), **given)

@@ -195,7 +195,7 @@ def test_a_question_may_be_called_a_problem(
     ],
 )
 def test_chat_options_of_typical_clients(options: dict[str, Any], expected: tuple[int | None, float | None]) -> None:
-    solve = ChatRequest.model_validate({**CHAT, **options}).as_solve_request()
+    solve = ChatRequest.model_validate({**CHAT, **options}).solve_options()
     assert (solve.n, solve.temperature) == expected
 
 
