@@ -38,7 +38,7 @@ router = APIRouter(route_class=JsonRoute)
 
 
 class PageFiles(StaticFiles):
-    """The files of `server/page/`, with a Content-Security-Policy."""
+    """The files of `server/page/` and the report's typesetter, with a Content-Security-Policy."""
 
     def file_response(self, full_path: Any, *args: Any, **kwargs: Any) -> Response:
         response = super().file_response(full_path, *args, **kwargs)
@@ -48,7 +48,7 @@ class PageFiles(StaticFiles):
         return response
 
 
-PAGE = PageFiles(directory=str(_FOLDER))
+PAGE = PageFiles(directory=str(_FOLDER), packages=[("quorum.reranking.report.page", "typeset")])
 
 
 @router.head("/", include_in_schema=False)
@@ -126,9 +126,9 @@ class ExplainRequest(Body):
 
 @router.post("/v1/explain", tags=["Web page"], summary="Explain an answer", responses=responses(*BODY_ERRORS, 504))
 async def explain(request: Request, body: ExplainRequest) -> Response:
-    """Says why answers count as equal and what each strategy would choose, and converts formulas to MathML.
+    """Says why answers count as equal and what each strategy would choose, and finds the formulas in texts.
 
     Works on the candidates you send and runs no model. A text comes back as segments: strings, numbers of `formulas`,
-    and `{"mark": [...]}` around the answer.
+    and `{"mark": [...]}` around the answer. A formula is its LaTeX and the delimiter that opens it.
     """
     return json_response(await service_of(request).process_text(request, "explain", body.model_dump()))
