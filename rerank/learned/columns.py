@@ -11,7 +11,7 @@ from typing import Literal
 
 from quorum.errors import InputError
 from quorum.samples.fields.parse import shown, shown_keys
-from quorum.samples.rank_scores import raw_reward
+from quorum.samples.rank_scores import logit, raw_reward
 from quorum.types import Candidate
 
 MODEL = "model:"  # followed by a model's name
@@ -44,17 +44,15 @@ class ColumnFeature:
         return [value if value is not None and math.isfinite(value) else math.nan for value in found]
 
 
-def logit(prob: float | None) -> float | None:
+def _clipped_logit(prob: float | None) -> float | None:
     if prob is None or math.isnan(prob):
         return None
-    if not 0 < prob < 1:
-        return math.copysign(MAX_LOGIT, prob - 0.5)
-    return min(max(math.log(prob / (1 - prob)), -MAX_LOGIT), MAX_LOGIT)
+    return min(max(logit(float(prob)), -MAX_LOGIT), MAX_LOGIT)  # `float` drops a raw reward behind the score
 
 
 def _reward(candidate: Candidate) -> float | None:
     reward = raw_reward(candidate.score)
-    return logit(candidate.score) if reward is None else reward
+    return _clipped_logit(candidate.score) if reward is None else reward
 
 
 # The features of a score: pooling, whether it takes the logit, and meaning. `score:NAME` reads the field NAME instead
@@ -115,7 +113,7 @@ def column_feature(name: str) -> ColumnFeature | None:
 
     def value(candidate: Candidate) -> float | None:
         score = candidate.columns.get(field) if field else candidate.score
-        return logit(score) if takes_logit else score
+        return _clipped_logit(score) if takes_logit else score
 
     scores = f"scores in {shown(field)}" if field else "scores"
     lower = f"[has|have] lower {scores}"

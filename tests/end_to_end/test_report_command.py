@@ -35,11 +35,11 @@ def write_rows(path: Path, *, num_problems: int = 12, scored: bool = True, **fie
     return path
 
 
-def test_writes_four_files_and_prints_the_table(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_writes_its_files_and_prints_the_table(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     rows, output = write_rows(tmp_path / "rows.jsonl"), tmp_path / "out"
     assert main(["report", str(rows), "-o", str(output), "--k", "2", "3"]) == 0
     captured = capsys.readouterr()
-    assert sorted(path.name for path in output.iterdir()) == [
+    assert sorted(path.name for path in output.glob("[!.]*")) == [
         "accuracy.svg", "curves.csv", "per_problem.jsonl", "report.html", "report.json", "report.md", "table.tex",
     ]  # fmt: skip
     assert captured.out == (output / "report.md").read_text()

@@ -19,11 +19,13 @@ def test_a_known_format_shows_an_example_if_hardly_any_sample_is_right():
     assert quorum.report(rows(["12"] * 5)).reading.examples == ()
 
 
-@pytest.mark.parametrize("columns", [{"vscores": [[0.5, 0.9], [0.5, 0.1]]}, {"my_rm": [0.9, 0.1]}])
-def test_a_column_of_scores_is_named_with_an_option_that_works(columns):
+@pytest.mark.parametrize(
+    ("columns", "more"), [({"vscores": [[0.5, 0.9], [0.5, 0.1]]}, " --step-score min"), ({"my_rm": [0.9, 0.1]}, "")]
+)
+def test_a_column_of_scores_is_named_with_an_option_that_works(columns, more):
     (name,), data = columns, rows(["12"] * 5, **columns)
-    assert f"`--score {name}`" in str(quorum.report(data))
-    assert quorum.report(data, score=name).has_scores
+    assert f"`--score {name}{more}`" in str(quorum.report(data))
+    assert quorum.report(data, score=name, step_score="min" if more else "last").has_scores
 
 
 @pytest.mark.parametrize("num_mixed", [1, 2, 8])

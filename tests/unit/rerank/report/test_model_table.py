@@ -20,6 +20,7 @@ def write(path: Path, rows: list[Row]) -> str:
     return str(path)
 
 
+@pytest.mark.slow
 def test_tests_every_pair_and_corrects_for_their_number() -> None:
     runs = [samples(30, model="large"), samples(24, model="medium"), samples(10, model="small")]
     table = quorum.compare(*runs, strategy="maj1")
@@ -32,6 +33,7 @@ def test_tests_every_pair_and_corrects_for_their_number() -> None:
     assert quorum.compare(*runs).pairs[0].metrics[0].p_adjusted > tests[0].p_adjusted
 
 
+@pytest.mark.slow
 def test_the_command_writes_a_row_for_each_model(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     quorum.report(samples(10, prefix="z")).save(tmp_path / "saved")
     first, second = write(tmp_path / "a.jsonl", samples(30)), write(tmp_path / "b.jsonl", samples(20, prefix="q"))
@@ -63,6 +65,7 @@ OTHER_IDS: dict[str, Callable[[Row], Row]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", OTHER_IDS)
 def test_joins_the_same_questions(change: str, tmp_path: Path) -> None:
     rows = samples(20)

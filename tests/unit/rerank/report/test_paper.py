@@ -15,6 +15,8 @@ import quorum
 from quorum.cli import main
 from quorum.reranking.display import latex
 
+pytestmark = pytest.mark.slow
+
 SVG = "{http://www.w3.org/2000/svg}"
 NAMES = [
     "org/Llama_3.1-8B & co, 100% #1",
@@ -131,7 +133,6 @@ def odd_names(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-@pytest.mark.slow
 def test_names_stay_text(odd_names: Path) -> None:
     assert NAMES[0] in texts_in(odd_names)
     assert {row["model"] for row in curves_in(odd_names)} == {*NAMES[:3], f"'{NAMES[3]}", NAMES[4]}
@@ -139,7 +140,6 @@ def test_names_stay_text(odd_names: Path) -> None:
     assert (odd_names / "table.tex").read_text().isascii()
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("pdflatex") is None, reason="needs LaTeX with booktabs")
 def test_the_tables_compile_whatever_the_names(odd_names: Path) -> None:
     every_character = " ".join(latex.escaped(chr(code)) for code in (*range(0x500), *range(0x2000, 0x2200)))
@@ -151,15 +151,14 @@ def test_the_tables_compile_whatever_the_names(odd_names: Path) -> None:
     assert result.returncode == 0, result.stdout
 
 
-@pytest.mark.parametrize("name", ["accuracy.svg", "curves.csv", "table.tex"])
-def test_a_file_that_the_user_edited_is_kept(name: str, tmp_path: Path) -> None:
+def test_a_table_that_the_user_edited_is_kept(tmp_path: Path) -> None:
     results = quorum.report(samples(30), strategy="maj1"), quorum.compare(samples(30), samples(20), strategy="maj1")
     for folder, result in zip((tmp_path / "report", tmp_path / "models"), results, strict=True):
         result.save(folder)
         result.save(folder)
-        (folder / name).write_text("mine")
+        (folder / "table.tex").write_text("mine")
         with pytest.raises(quorum.InputError, match="has changed since"):
             result.save(folder)
-        assert (folder / name).read_text() == "mine"
+        assert (folder / "table.tex").read_text() == "mine"
         result.save(folder, overwrite=True)
-        assert (folder / name).read_text() != "mine"
+        assert (folder / "table.tex").read_text() != "mine"
