@@ -55,6 +55,9 @@ class ChatVote:
 
     Args:
         readings: of the samples, by index. They are changed along with the votes.
+
+    Attributes:
+        has_vote: None until the first replies have shown it.
     """
 
     def __init__(self, chat: Conversation, readings: dict[int, Reading], policy: Policy) -> None:
@@ -63,14 +66,20 @@ class ChatVote:
         self._tools: dict[int, tuple[str, ...]] = {}  # that each whole reply calls
         self._gists: dict[str | None, str] = {}  # the short fields of votes without an answer field
         self._in_words: set[int] = set()  # whole replies without an answer
-        self._has_vote = True
+        self._num_heard = 0
+        self.has_vote = True if chat.starts_all or chat.wants_json else None
 
-    def needs_vote(self, first: Sequence[Completion]) -> bool:
-        """Whether the first replies, which have been read, have an answer, or may have been on their way to one."""
-        self._has_vote = self._chat.wants_json or any(map(self._has_answer, first))
-        return self._has_vote
+    def hear(self, reply: Completion) -> None:
+        """Take note of one of the first replies, which has been read."""
+        if self.has_vote is None:
+            self._num_heard += 1
+            if self._has_answer(reply):
+                self.has_vote = True
+            elif self._num_heard == NUM_FIRST_REPLIES:
+                self.has_vote = False
 
     def _has_answer(self, reply: Completion) -> bool:
+        """Whether a reply has an answer, or may have been on its way to one."""
         words = "\n".join(reply.text.split("```")[::2]).strip()  # without its code
         if reply.tool_calls or reply.finish_reason == "error" or len(reply.text.strip()) <= MAX_BARE_ANSWER:
             return True
@@ -148,7 +157,7 @@ class ChatVote:
     def _without_strays(self, candidates: Sequence[Candidate]) -> list[Candidate]:
         """A text that no other reply repeats is no vote. Nor is an unmarked number, if most replies have none."""
         counts = Counter(c.answer for c in candidates)
-        are_words = not self._has_vote or len(self._in_words) >= MIN_IN_WORDS * len(self._tools)
+        are_words = self.has_vote is False or len(self._in_words) >= MIN_IN_WORDS * len(self._tools)
 
         def settled(c: Candidate) -> Candidate:
             if c.sample in self._in_words:

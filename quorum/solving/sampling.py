@@ -13,6 +13,7 @@ from quorum.models.caller import cancelled
 from quorum.models.slots import Slots
 from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.stopping.monitor import Reason, StoppingMonitor
+from quorum.solving.conversation import NUM_FIRST_REPLIES, ChatVote
 from quorum.solving.events import (
     Event,
     RoundStarted,
@@ -61,13 +62,12 @@ class Sampling:
         for completion in self._draw(samples):
             yield self._keep(completion)
 
-    def ahead(self, samples: range) -> list[Completion]:
-        """Draw and read some samples without events. They count only once they are asked for again."""
-        drawn = list(self._draw(samples))
-        for completion in drawn:
+    def first_replies(self, chat: ChatVote) -> None:
+        """Draw the replies that decide whether a chat has a vote. They count once they are asked for again."""
+        for completion in self._draw(range(NUM_FIRST_REPLIES)):
             self._drawn_before[completion.sample] = completion
             self._read(completion)
-        return drawn
+            chat.hear(completion)
 
     def later_round(
         self, number: int, requests: Sequence[Request], parents: Sequence[tuple[int, ...]]
@@ -89,9 +89,15 @@ class Sampling:
             yield from vote.add([self.candidates.get(i) or Candidate(i, None) for i in samples])
             self.stopped = self._reason(vote.monitor)
 
-    def in_slots(self, vote: OnlineVote, slots: Slots) -> Iterator[Event]:
-        """Replace each finished sample at once, and cancel the running ones when the rule is met."""
-        num_samples, num_arrived = len(self._request.seeds), 0
+    def in_slots(self, vote: OnlineVote, slots: Slots, chat: ChatVote | None = None) -> Iterator[Event]:
+        """Replace each finished sample at once, and cancel the running ones when the rule is met.
+
+        Args:
+            chat: one whose first replies decide whether there is a vote. Until then, no others start.
+        """
+        num_samples, num_arrived, num_slots = len(self._request.seeds), 0, slots.size
+        if chat is not None:
+            slots.size = min(num_slots, NUM_FIRST_REPLIES)
         arriving = self._draw(range(num_samples), slots)
         try:
             num_started = min(slots.size, num_samples)
@@ -101,15 +107,20 @@ class Sampling:
                 if not slots.is_cancelled:
                     yield self._keep(completion)
                     yield from self._count(completion.sample, vote)
+                    if chat is not None:
+                        chat.hear(completion)
+                        if chat.has_vote is False:
+                            return
+                        slots.size = num_slots if chat.has_vote else 1
                 else:
                     self.cancelled.append(completion)
                 if self.stopped is not None or slots.is_cancelled:
                     slots.cancel()
                     if num_arrived >= slots.num_started:  # a shared engine goes on with other requests
                         break
-                elif num_started < num_samples:
-                    yield SamplesStarted((num_started,))
-                    num_started += 1
+                elif starting := tuple(range(num_started, min(num_arrived + slots.size, num_samples))):
+                    yield SamplesStarted(starting)
+                    num_started += len(starting)
             if slots.is_cancelled and self.stopped is None:
                 self.error = cancelled("they")
         finally:

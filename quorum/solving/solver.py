@@ -117,7 +117,6 @@ class _Run:
         vote: counts samples for the stopping rule, if there is one.
         notes: those that do not depend on the samples.
         generate_s: seconds spent sampling.
-        has_vote: false for a chat whose first replies have nothing to vote on.
     """
 
     problem: Problem
@@ -130,7 +129,11 @@ class _Run:
     notes: tuple[str, ...]
     start_s: float
     generate_s: float = 0.0
-    has_vote: bool = True
+
+    @property
+    def has_vote(self) -> bool:
+        """False for a chat whose first replies have nothing to vote on."""
+        return self.chat_vote is None or self.chat_vote.has_vote is not False
 
 
 class ProblemSolver:
@@ -260,21 +263,23 @@ class ProblemSolver:
 
     def _sample(self, run: _Run, *, can_cancel: bool) -> Iterator[Event]:
         """Draw all samples and any later rounds, or only as many as the stopping rule needs."""
-        chat, first = self._options.conversation, range(NUM_FIRST_REPLIES)
-        if run.chat_vote and chat and not chat.starts_all and self._options.num_samples > len(first):
-            replies = run.sampling.ahead(first)
-            run.has_vote = run.sampling.error is not None or run.chat_vote.needs_vote(replies)
-            can_cancel = False  # slots cannot take over samples that are already drawn
+        undecided = None
+        if run.chat_vote and run.chat_vote.has_vote is None and self._options.num_samples > NUM_FIRST_REPLIES:
+            undecided = run.chat_vote
+            # Other engines than servers refill their slots without waiting for us.
+            can_cancel = can_cancel and self._writer.draws_in_tasks
+            if run.vote is None or not can_cancel:
+                run.sampling.first_replies(undecided)
 
         if not run.has_vote:
-            yield from run.sampling.all_at_once(first)
+            yield from run.sampling.all_at_once(range(NUM_FIRST_REPLIES))
         elif run.vote is None:
             yield from run.sampling.all_at_once(range(self._options.num_samples))
             yield from self._later_rounds(run.problem, run.sampling, run.scorer)
         elif can_cancel:
             slots = Slots(run.vote.monitor.num_slots)
             self._running.add(slots)
-            yield from run.sampling.in_slots(run.vote, slots)
+            yield from run.sampling.in_slots(run.vote, slots, undecided)
         else:
             yield from run.sampling.in_batches(run.vote)
         run.generate_s = perf_counter() - run.start_s - run.scorer.took_s

@@ -6,12 +6,14 @@ import pytest
 
 from quorum.errors import Unavailable
 from quorum.models import Completion, SamplingParams
+from quorum.models.openai_engine import OpenAIEngine
 from quorum.models.protocols import ToolCall
 from quorum.reranking.stopping import parse_rule
 from quorum.solving.conversation import Conversation
-from quorum.solving.events import SampleDrawn
+from quorum.solving.events import SampleDrawn, SamplesStarted
 from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Problem
+from tests.chat_server import ChatServer
 
 HAIKU = "Crimson leaves drift down\nwhispering to the cold earth\nautumn's quiet breath"
 CALL, CUT = "a call", "..."
@@ -103,6 +105,19 @@ def test_a_race_goes_on_from_the_first_two():
     model = Says([r"\boxed{7}"])
     assert events(model, stop=parse_rule("race:agree:2"))[-1].solution.answer == "7"
     assert model.batches == [2]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("rule", "text", "asked"), [("race", HAIKU, 2), ("race:agree:1", HAIKU, 2), ("race:3:3", "7", 3)]
+)
+def test_a_race_on_a_server_fills_its_slots_only_after_an_answer(rule, text, asked):
+    with ChatServer(lambda body: {"content": text}).running() as server:
+        *earlier, last = events(OpenAIEngine(server.url), stop=parse_rule(rule))
+    started = [sample for event in earlier if isinstance(event, SamplesStarted) for sample in event.samples]
+    assert (last.solution.usage.num_samples, last.solution.degraded) == (asked, False)
+    assert started == list(range(len(started)))
+    assert (len(started) == len(server.asked) == 2) == (text == HAIKU)
 
 
 def test_a_likely_vote_starts_all_samples_at_once():
