@@ -117,7 +117,7 @@ def test_a_race_on_a_server_fills_its_slots_only_after_an_answer(rule, text, ask
     started = [sample for event in earlier if isinstance(event, SamplesStarted) for sample in event.samples]
     assert (last.solution.usage.num_samples, last.solution.degraded) == (asked, False)
     assert started == list(range(len(started)))
-    assert (len(started) == len(server.asked) == 2) == (text == HAIKU)
+    assert (len(started) == sum("Go." in str(body) for body in server.asked) == 2) == (text == HAIKU)
 
 
 def test_a_likely_vote_starts_all_samples_at_once():
