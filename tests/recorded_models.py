@@ -64,10 +64,8 @@ def _reply(prompt: str, seed: int) -> str:
     coin = zlib.crc32(f"{prompt}{seed}".encode())
     if "Python code" in prompt:
         return f"answer = {prompt.split()[-1] if coin % 2 and prompt.split()[-1].isdigit() else -1}"
-    if "key claims" in prompt:
-        return f"Claim: the sum is {coin % 5}"
     words = ("solution 1", "solution 2") if "<solution 2>" in prompt else ("correct", "incorrect")
-    return f"Verdict: {(('holds', 'refuted') if '<claim>' in prompt else words)[coin % 2]}"
+    return f"Verdict: {words[coin % 2]}"
 
 
 def load_recorded(name: str, **options: object) -> Recorded:

@@ -15,7 +15,7 @@ from quorum.types import Solutions
 MODEL_HELP = "model folder, Hugging Face name, or URL#MODEL of a server"
 LOCAL_HELP = "local downloads a small open model once, and runs it on this machine"
 GGUF_HELP = "FILE.gguf and OWNER/NAME-GGUF:QUANT run in llama.cpp"
-ASKING_HELP = "verdicts:MODEL, compare:MODEL, programs:MODEL and claims:MODEL (not measured) ask any generator"
+ASKING_HELP = "verdicts:MODEL, compare:MODEL and programs:MODEL (not measured) ask any generator"
 
 
 class _Models(str):

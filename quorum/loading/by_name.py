@@ -413,6 +413,8 @@ def model_folder(name: str, kind: Kind) -> Path | None:
         _check_gguf(name, kind)
     if _is_served(name):
         return None
+    if name.startswith("claims:") and not Path(name).exists():
+        raise InputError("`claims:` was removed. Write `verdicts:` instead, which checks whole solutions.")
     if name == "embedded" and not Path(name).exists():
         raise InputError(f"the embedded toy models were removed. Use --{kind} {LOCAL}, a small open model.")
     folder = existing_folder(split_vllm(name)[0], kind)
