@@ -7,7 +7,7 @@ from quorum.answers.policy import Policy
 from quorum.reranking.candidates import answer_labels
 from quorum.reranking.scoring import CachedScorer
 from quorum.reranking.stopping.monitor import StoppingMonitor
-from quorum.reranking.stopping.race import MIN_AGREEING, AgreementRace
+from quorum.reranking.stopping.race import AgreementRace
 from quorum.solving.events import Event, RaceStanding, SampleScored
 from quorum.types import Candidate
 
@@ -80,7 +80,7 @@ class OnlineVote:
         return {c.sample: self._known[c.sample] for c in candidates if c.sample in self._known}
 
     def _score_corrected(self, labels: Sequence[int | None]) -> Iterator[Event]:
-        """Score the corrected samples that decide whether the race ends. None does until two samples agree."""
+        """Score the corrected samples that decide whether the race ends. None does until enough samples agree."""
         race, scorer = self.monitor.race, self._scorer
         assert isinstance(race, AgreementRace)
         assert scorer is not None
@@ -88,7 +88,7 @@ class OnlineVote:
         for candidate, label in zip(self._counted, labels, strict=True):
             if label is not None:
                 groups[label].append(candidate)
-        if max(map(len, groups.values()), default=0) < MIN_AGREEING:
+        if max(map(len, groups.values()), default=0) < race.fewest_votes:
             return
         scores = scorer.score_deciding(list(groups.values()))
         for label, group in groups.items():

@@ -4,7 +4,7 @@ A few samples run at a time, and a finished one is replaced at once. The lead is
 that of the second, in votes of average weight. The lead that ends the race falls to 0 as the samples are used up, so a
 problem on which the model never agrees ends early too.
 
-Where samples are slow, a race needs no lead: it ends as soon as the best answer has two votes (`AgreementRace`).
+Where samples are slow, a race needs no lead: it ends as soon as the best answer has a few votes (`AgreementRace`).
 
 There is no guarantee. Short solutions finish first, so they count for more than in a full vote.
 
@@ -82,13 +82,14 @@ class Race:
 
 
 class AgreementRace(Race):
-    """A race that ends once the answer with the largest total has two votes, however low they score.
+    """A race that ends once the answer with the largest total has `num_votes`, however low they score.
 
     Only the order of the answers counts, so a weight may come later than its sample, or never.
     """
 
-    def __init__(self, *, budget: int) -> None:
+    def __init__(self, *, budget: int, num_votes: int = MIN_AGREEING) -> None:
         super().__init__(AGREE, budget=budget)
+        self._num_needed = num_votes
 
     def add(self, label: int | None, weight: float = 1.0, score: float | None = None) -> None:
         self.num_finished += 1
@@ -115,4 +116,11 @@ class AgreementRace(Race):
 
     @property
     def needed(self) -> float:
-        return float(MIN_AGREEING)
+        return float(self.fewest_votes)
+
+    @property
+    def fewest_votes(self) -> int:
+        """The votes that end the race now: fewer once the remaining samples cannot give the second answer more."""
+        _, second, *_ = [*sorted(self._sizes.values(), reverse=True), 0, 0]
+        within_reach = second + self._budget - self.num_finished
+        return min(self._num_needed, max(within_reach, MIN_AGREEING))

@@ -20,7 +20,7 @@ from quorum.answers import cluster
 from quorum.errors import InputError, unknown
 from quorum.reranking.stopping.bets import Bets, BoolArray, IntArray
 from quorum.reranking.stopping.monitor import Criterion, RaceMonitor, Reason, StoppingMonitor
-from quorum.reranking.stopping.race import AGREE, DEFAULT_LEAD, DEFAULT_SLOTS, AgreementRace, Race
+from quorum.reranking.stopping.race import AGREE, DEFAULT_LEAD, DEFAULT_SLOTS, MIN_AGREEING, AgreementRace, Race
 from quorum.reranking.strategies import STRATEGIES, VOTE, find_strategy
 from quorum.types import FloatArray
 
@@ -148,45 +148,48 @@ class Budget(StopRule):
 class RaceRule(StopRule):
     """Runs `slots` samples at a time, and stops when one answer leads by `lead` votes; see `race.py`.
 
-    With the lead `AGREE`, it stops when the best answer has two votes.
+    With the lead `AGREE`, it stops when the best answer has `votes`.
     """
 
     lead: float = DEFAULT_LEAD
     slots: int = DEFAULT_SLOTS
+    votes: int = MIN_AGREEING
     example, needs_vote, counts_in_order = "race", True, False
 
     def __str__(self) -> str:
-        return f"race:agree:{self.slots}" if self.lead == AGREE else super().__str__()
+        if self.lead != AGREE:
+            return f"race:{self.lead:g}:{self.slots}"
+        return f"race:agree:{self.slots}" if self.votes == MIN_AGREEING else f"race:agree:{self.slots}:{self.votes}"
 
     @classmethod
     def parse(cls, text: str) -> Self:
         _, *parts = text.split(":")
         with contextlib.suppress(ValueError):
             slots = int(parts[1]) if len(parts) > 1 else DEFAULT_SLOTS
-            if len(parts) <= 2 and 1 <= slots <= MAX_SLOTS:
-                if parts[:1] == ["agree"]:
-                    return cls(AGREE, slots)
-                lead = float(parts[0]) if parts else DEFAULT_LEAD
-                if 0 < lead < inf:
-                    return cls(lead, slots)
+            votes = int(parts[2]) if len(parts) > 2 else MIN_AGREEING
+            if parts[:1] == ["agree"] and len(parts) <= 3 and 1 <= slots <= MAX_SLOTS and votes >= MIN_AGREEING:
+                return cls(AGREE, slots, votes)
+            lead = float(parts[0]) if parts else DEFAULT_LEAD
+            if len(parts) <= 2 and 1 <= slots <= MAX_SLOTS and 0 < lead < inf:
+                return cls(lead, slots)
         raise InputError(
             f"a race takes the lead that ends it, above 0, and 1 to {MAX_SLOTS:,} samples at a time; got {text!r}. "
-            f"Write race, race:{DEFAULT_LEAD:g} or race:{DEFAULT_LEAD:g}:{DEFAULT_SLOTS}, or race:agree:2 to stop "
-            "once the best answer has two votes."
+            f"Write race, race:{DEFAULT_LEAD:g} or race:{DEFAULT_LEAD:g}:{DEFAULT_SLOTS}, or race:agree:8:3 to draw "
+            "eight at a time until the best answer has three votes."
         )
 
     def start(self, *, strategy: str, budget: int, min_score: float = 0.0, **options: Any) -> StoppingMonitor:
         self.check(strategy)
         race = Race(self.lead, budget=budget, min_score=min_score)
         if self.lead == AGREE:
-            race = AgreementRace(budget=budget)
+            race = AgreementRace(budget=budget, num_votes=self.votes)
         return RaceMonitor(race, self.slots, strategy=strategy, budget=budget)
 
     @property
     def claim(self) -> str:
         reached = "one answer reached the lead that ends the race"
         if self.lead == AGREE:
-            reached = "the best answer had two votes"
+            reached = "the best answer had two votes" if self.votes == MIN_AGREEING else "enough samples agreed"
         return f"{reached}. A race has no guarantee, and favours short solutions"
 
 

@@ -50,7 +50,7 @@ def _check_strategy(name: str) -> str:
 
 def _check_stop(rule: str) -> str:
     try:
-        if len(rule) <= 16 and rule.isascii() and rule == "".join(rule.split()):
+        if len(rule) <= 20 and rule.isascii() and rule == "".join(rule.split()):
             return rule if rule == NONE else str(parse_rule(rule, among=LIVE_RULES))
     except InputError:
         pass  # its message repeats the client's text

@@ -228,8 +228,26 @@ def test_a_race_for_agreement_ends_when_the_best_answer_has_two_votes(samples, i
     assert (race.reason is not None) == is_over
 
 
+@pytest.mark.parametrize(
+    ("labels", "is_over"),
+    [
+        ([0, 0], False),
+        ([0, 1, 0, 0], True),
+        ([0, 0, 1, 2, 3, 4], False),  # two more samples could give another answer three votes
+        ([0, 0, 1, 2, 3, 4, 5], True),  # the straggler could at most tie
+        ([0, 0, 1, 1, 2, 3, 4], False),
+    ],
+)
+def test_a_wide_race_waits_for_three_votes_but_for_no_straggler(labels, is_over):
+    race = parse_rule("race:agree:8:3").start(strategy="maj1", budget=8)
+    for sample, label in enumerate(labels):
+        race.add(sample, label, None)
+    assert (race.reason is not None) == is_over
+
+
 def test_a_race_for_agreement_is_written_as_it_is_read():
     assert [str(parse_rule(text)) for text in ("race:agree", "race:agree:2")] == ["race:agree:8", "race:agree:2"]
+    assert str(parse_rule("race:agree:8:3")) == "race:agree:8:3"
 
 
 def recorded(samples):
