@@ -31,6 +31,7 @@ class Weights(NamedTuple):
 RAW = Weights(0.0, 1.0, 0.0)
 # `python -m lab.studies.local_verifier` fits the weights on validation problems.
 DEFAULT_WEIGHTS = Weights(6.83, 0.96, -4.68)
+OPENVINO_WEIGHTS = DEFAULT_WEIGHTS  # until `python -m lab.studies.batched.weights` has run
 MIN_SCORE = 0.3
 # The verifier learned only from worked solutions, and approves a text in which it finds no mistake.
 MAX_SCORES: dict[Effort, float] = {"no answer": 0.05, "bare answer": 0.5, "worked": 1.0}
@@ -49,6 +50,7 @@ class LocalEvaluator(BaseEvaluator):
     engine: ReplyScorer
     weights: Weights = DEFAULT_WEIGHTS
     waits_for_samples: bool = False
+    rereads_corrections: bool = False
     num_tokens: int = field(default=0, init=False)
     min_score = MIN_SCORE
     is_slow = True
@@ -56,10 +58,6 @@ class LocalEvaluator(BaseEvaluator):
     @property
     def name(self) -> str:
         return self.engine.name
-
-    @property
-    def rereads_corrections(self) -> bool:
-        return self.waits_for_samples
 
     def for_request(self, sampler: object = None) -> Self:
         return replace(self)

@@ -28,14 +28,18 @@ def write_tiny_gguf(
     sizes: dict[str, Any] | None = None,
     fields: dict[str, Any] | None = None,
     tensors_per_part: int = 0,
+    says: str | None = None,
 ) -> Path:
-    """A model with one token a byte. With `tensors_per_part`, the names of its files only begin like the path."""
+    """A model with one token a byte. With `tensors_per_part`, the names of its files only begin like the path.
+
+    A model that `says` a word writes it again and again, whatever it is asked.
+    """
     writer = gguf.GGUFWriter(path, architecture, split_max_tensors=tensors_per_part)
     keys = {f"{architecture}.{key}": value for key, value in (SIZES | (sizes or {})).items()}
     for key, value in (keys | (fields or {})).items():
         kind = gguf.GGUFValueType.get_type(value)
         writer.add_key_value(key, value, gguf.GGUFValueType.UINT32 if kind == gguf.GGUFValueType.INT32 else kind)
-    tokens = [*gguf.vocab.bytes_to_unicode().values(), "ab", "<eos>"]
+    tokens = [*gguf.vocab.bytes_to_unicode().values(), "ab", *([says] if says else []), "<eos>"]
     writer.add_tokenizer_model("gpt2")
     writer.add_tokenizer_pre("smollm")
     writer.add_token_list(tokens)
@@ -46,7 +50,11 @@ def write_tiny_gguf(
     if template is not None:
         writer.add_chat_template(template)
     random = np.random.default_rng(0)
-    writer.add_tensor("token_embd.weight", random.normal(0, 0.1, (len(tokens), WIDTH)).astype(np.float32))
+    embeddings = random.normal(0, 0.1, (len(tokens), WIDTH)).astype(np.float32)
+    if says:
+        embeddings[:, 0] = 10
+        embeddings[-2, 0] = 14
+    writer.add_tensor("token_embd.weight", embeddings)
     for name in _MATRICES:
         writer.add_tensor(f"blk.0.{name}.weight", random.normal(0, 0.1, (WIDTH, WIDTH)).astype(np.float32))
     for name in ("output_norm", "blk.0.attn_norm", "blk.0.ffn_norm"):

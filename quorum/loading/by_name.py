@@ -161,16 +161,23 @@ def load_evaluator(
 
 def _local(generator: BaseSampler | None, *, calibrated: bool, step_score: StepScore | None) -> BaseEvaluator:
     _check_local_extra()
-    from quorum.evaluator.local import DEFAULT_WEIGHTS, RAW, LocalEvaluator
-    from quorum.models.llama_engine import LlamaEngine
+    from quorum.evaluator.local import DEFAULT_WEIGHTS, OPENVINO_WEIGHTS, RAW, LocalEvaluator
+    from quorum.models.local_engine import local_engine, uses_openvino
+    from quorum.models.managed_engine import ManagedEngine
 
     if step_score is not None:
         raise no_steps(step_score, LOCAL)
     samplers = generator.samplers if isinstance(generator, MixedSampler) else (generator,)
-    shared = next((one for one in samplers if isinstance(one, LlamaEngine) and one.own_evaluator == LOCAL), None)
-    engine = shared or LlamaEngine()
+    shared = next((one for one in samplers if isinstance(one, ManagedEngine) and one.own_evaluator == LOCAL), None)
+    engine = shared or local_engine()
     engine.keep_caches()
-    return LocalEvaluator(engine, DEFAULT_WEIGHTS if calibrated else RAW, waits_for_samples=shared is not None)
+    weights = OPENVINO_WEIGHTS if uses_openvino() else DEFAULT_WEIGHTS
+    return LocalEvaluator(
+        engine,
+        weights if calibrated else RAW,
+        rereads_corrections=shared is not None,
+        waits_for_samples=shared is not None and engine.scores_alone,
+    )
 
 
 def _reranker(path: str) -> BaseEvaluator:
@@ -296,13 +303,18 @@ def _is_served(name: str) -> bool:
 
 
 def download(name: str) -> None:
-    """Download the models in a name that run on llama.cpp, and check that they can run here. Loads none of them."""
+    """Download `local` or the GGUF files in a name, and check that they can run here. Loads none of them."""
     for one in members(asked_model(name)):
         if is_local(one) or is_gguf(one):
             _check_local_extra()
+        if is_local(one):
+            from quorum.models.local_engine import prepare_local
+
+            prepare_local()
+        elif is_gguf(one):
             from quorum.models.llama_engine import prepare
 
-            prepare(None if is_local(one) else one)
+            prepare(one)
 
 
 def _check_local_extra() -> None:
@@ -313,9 +325,11 @@ def _check_local_extra() -> None:
 
 def has_local() -> bool:
     """Whether `local` is installed and downloaded."""
-    from quorum.models.llama_cpp.model_file import model_path
+    if find_spec(LOCAL_PACKAGE) is None:
+        return False
+    from quorum.models.local_engine import is_downloaded
 
-    return find_spec(LOCAL_PACKAGE) is not None and model_path().exists()
+    return is_downloaded()
 
 
 def check_option(option: str, value: str | None, *names: str | None) -> None:
@@ -486,12 +500,17 @@ def _path(name: str, kind: Kind) -> str:
 
 
 def _remote(name: str, *, chat: bool | None = None) -> "OpenAIEngine":
-    """The engine for `URL#MODEL`, or for several servers of one model, `URL,URL#MODEL`, or for llama.cpp."""
+    """The engine for `URL#MODEL`, or for several servers of one model, `URL,URL#MODEL`, or for `local` or GGUF."""
     if is_local(name) or is_gguf(name):
         _check_local_extra()
+    if is_local(name):
+        from quorum.models.local_engine import local_engine
+
+        return local_engine(chat=chat)
+    if is_gguf(name):
         from quorum.models.llama_engine import LlamaEngine
 
-        return LlamaEngine(None if is_local(name) else name, chat=chat)
+        return LlamaEngine(name, chat=chat)
     from quorum.models.openai_engine import OpenAIEngine
 
     urls, model, api_key = _place(name)

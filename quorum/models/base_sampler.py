@@ -39,6 +39,11 @@ class BaseSampler(ABC):
         return None
 
     @property
+    def num_cheap(self) -> int | None:
+        """How many samples of a slow model take little longer together than one alone; None if that is unknown."""
+        return None
+
+    @property
     def own_evaluator(self) -> str | None:
         """The name of the evaluator that ships with this model, if there is one."""
         return None
@@ -155,6 +160,10 @@ class SamplerWrapper(BaseSampler):
     @property
     def max_concurrent(self) -> int | None:
         return self.inner.max_concurrent
+
+    @property
+    def num_cheap(self) -> int | None:
+        return self.inner.num_cheap
 
     @property
     def own_evaluator(self) -> str | None:

@@ -1,6 +1,5 @@
-"""`--generator local` and GGUF files: a model on llama.cpp, behind the client for servers. Needs the `local` extra."""
+"""GGUF files, and `local` on a GPU or on ARM: llama.cpp, behind the client for servers. Needs the `local` extra."""
 
-import asyncio
 import json
 import sys
 import threading
@@ -10,38 +9,35 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from quorum.answers.extract import opens_thinking
 from quorum.errors import InputError
-from quorum.models.llama_cpp import model_file
+from quorum.models.llama_cpp.cache_size import NUM_SLOTS, CacheSize
 from quorum.models.llama_cpp.client import CHARACTERS_PER_TOKEN, LlamaClient, turns_of
 from quorum.models.llama_cpp.devices import Placement, device_note, find_gpu, place
 from quorum.models.llama_cpp.gguf_file import GgufFile, read_gguf
 from quorum.models.llama_cpp.hub import gguf_model
-from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
+from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.llama_cpp.slot_pool import transcript
-from quorum.models.openai_engine import OpenAIEngine
-from quorum.models.prompts import TEMPLATE_OPTIONS
-from quorum.models.protocols import MAX_CHAT_TOKENS, Completion, ErrorReply, ReplyScore, Request, SamplingParams
+from quorum.models.local import model_file
+from quorum.models.managed_engine import ManagedDraw, ManagedEngine, with_length_limit
+from quorum.models.protocols import Completion, ErrorReply, ReplyScore, Request, SamplingParams
 from quorum.models.remote.dialects import Dialect
-from quorum.models.remote.draw import ServerDraw, Shared
+from quorum.models.remote.draw import Shared
 from quorum.models.remote.event_loop import run
 from quorum.models.remote.model_server import ModelServer
 from quorum.models.remote.replies import Reply
 from quorum.models.remote.sample_tasks import Draw
-from quorum.terminal import said_if_slow, say
+from quorum.terminal import say
 
 CONTEXTS = (32_768, 16_384, 8_192)  # tokens of all running samples; the first that fits into memory
-MAX_REASONING_TOKENS = 8192  # a sample without a limit would take the whole cache, and run alone
-REASONING_FIELDS = ("enable_thinking", "reasoning_content", "reasoning_effort")  # in templates with unusual markers
+LOCAL_CACHE = CacheSize(per_token=36 * 2 * 512 * 2)  # the keys and values of its layers, in fp16
 TEMPLATE_TOKENS = 300  # the chat template adds at most so many
-FORWARDED_TOKENS = 4096  # the length limit of a request that passes through without one
 OWN_FIELDS = frozenset(("id_slot", "lora"))
 OWN_FIELDS_REFUSED = "the local model sets `id_slot` and `lora` itself. Remove them."
 VERDICTS = 0  # the position of the adapter
 _starting = threading.Lock()
 
 
-class LlamaEngine(OpenAIEngine):
+class LlamaEngine(ManagedEngine):
     """Samples from a model on llama.cpp. All engines of a process share one copy of each model.
 
     Args:
@@ -57,81 +53,37 @@ class LlamaEngine(OpenAIEngine):
         QuorumError: the network, the disk space or the memory for it is missing.
     """
 
-    is_managed = True
+    scores_alone = True
 
     def __init__(self, gguf: str | None = None, *, chat: bool | None = None) -> None:
         server = self._server = _server_of(gguf)
-        if chat and not server.model.chat_template:
-            raise InputError("the model has no chat template. Use --no-chat, or the instruction-tuned model.")
-        self._is_local, self._is_chat = gguf is None, chat is not False and bool(server.model.chat_template)
-        _started(server)
-        super().__init__(server.url, api_key=server.api_key, chat=self._is_chat, concurrency=NUM_SLOTS)
+        super().__init__(server, server.model.chat_template, chat=chat, is_local=gguf is None, concurrency=NUM_SLOTS)
         self._client = LlamaClient(server, adapter=VERDICTS if self._is_local else None)
         self.keeps_cache = False
-
-    @property
-    def name(self) -> str:
-        return model_file.NAME if self._is_local else self._server.model.name
 
     @property
     def is_slow(self) -> bool:
         return not self._server.is_on_gpu
 
     @property
-    def max_concurrent(self) -> int:
-        return NUM_SLOTS
-
-    @property
-    def own_evaluator(self) -> str | None:
-        return "local" if self._is_local else None
-
-    @property
-    def chat(self) -> bool:
-        return self._is_chat
-
-    @property
     def calls_tools(self) -> bool:
         """llama.cpp cannot parse the calls of the local model, although its template takes tools."""
         return not self._is_local and "tools" in self._server.model.chat_template
-
-    def does_reason(self, params: SamplingParams, *, system: str | None = None) -> bool:
-        """As the chat template says, unless it has a switch and the user has turned that."""
-        template = self._server.model.chat_template
-        has_switch = "enable_thinking" in template
-        if not self._is_chat or not (opens_thinking(template) or any(name in template for name in REASONING_FIELDS)):
-            return False
-        if has_switch and system and ("/think" in system or "/no_think" in system):
-            return "/no_think" not in system
-        options = params.extra_body.get(TEMPLATE_OPTIONS)
-        if has_switch and isinstance(options, Mapping) and "enable_thinking" in options:
-            return bool(options["enable_thinking"])
-        return self._server.reasons
-
-    def token_limit(self, params: SamplingParams, *, system: str | None = None) -> int:
-        if params.max_tokens is not None:
-            return params.max_tokens
-        return MAX_REASONING_TOKENS if self.does_reason(params, system=system) else MAX_CHAT_TOKENS
 
     def keep_caches(self) -> None:
         self.keeps_cache = True
 
     def sample(self, requests: Sequence[Request], params: SamplingParams) -> Iterator[Completion]:
-        _started(self._server)
+        self._server.start()
         if self.keeps_cache and self._is_chat and len(requests) == 1:
             run(self._client.prefill(requests[0], params))
         return super().sample(requests, params)
 
-    def is_up(self) -> bool:
-        _started(self._server)
-        return super().is_up()
-
     def draw(self, request: Request, sample: int, params: SamplingParams) -> Draw:
         if OWN_FIELDS & params.extra_body.keys():
             raise InputError(OWN_FIELDS_REFUSED)
-        system = next((text for role, text in request.messages if role == "system"), None)
-        params = replace(params, max_tokens=self.token_limit(params, system=system))
         keeper = self._client if self.keeps_cache else None
-        return _BudgetedDraw(self._shared, request, sample, params, llama=self._server, keeper=keeper)
+        return _BudgetedDraw(self._shared, request, sample, params, engine=self, llama=self._server, keeper=keeper)
 
     async def _forward_to(
         self, server: ModelServer, body: Mapping[str, Any], on_event: Callable[[dict[str, Any]], None]
@@ -139,22 +91,22 @@ class LlamaEngine(OpenAIEngine):
         """Like a sample, it takes a connection, then room, then a slot. Any other order could deadlock."""
         if OWN_FIELDS & body.keys():
             raise ErrorReply(400, OWN_FIELDS_REFUSED)
-        await _restarted(self._server)
-        limit = body.get("max_completion_tokens") or body.get("max_tokens") or FORWARDED_TOKENS
+        await self._server.restarted()
+        body = with_length_limit(body)
         text = transcript(message.get("content") for message in body["messages"])
         takes_more_slots = (body.get("n") or 1) > 1  # which llama.cpp chooses, so it runs alone
-        room = sys.maxsize if takes_more_slots else _room(self._server, json.dumps(body), limit)
+        room = sys.maxsize if takes_more_slots else _room(self._server, json.dumps(body), body["max_tokens"])
         async with self._server.budget.reserved(room), self._server.slots.taken(text) as slot:
             own = {"id_slot": slot.number} if self.keeps_cache else {}
-            await server.forward({**body, **own, "max_tokens": limit, "max_completion_tokens": limit}, on_event)
+            await server.forward({**body, **own}, on_event)
 
     def reply_logprobs(self, message: str, replies: Sequence[str], labels: Sequence[str]) -> list[ReplyScore]:
         """See `ReplyScorer`."""
-        _started(self._server)
+        self._server.start()
         return run(self._client.reply_logprobs(message, replies, labels))
 
 
-class _BudgetedDraw(ServerDraw):
+class _BudgetedDraw(ManagedDraw):
     """A sample that starts once the cache has room for its whole length. A `keeper` saves it for its verdict."""
 
     def __init__(
@@ -164,32 +116,26 @@ class _BudgetedDraw(ServerDraw):
         sample: int,
         params: SamplingParams,
         *,
+        engine: LlamaEngine,
         llama: LlamaServer,
         keeper: LlamaClient | None,
     ) -> None:
-        super().__init__(shared, request, sample, params)
+        super().__init__(shared, request, sample, params, engine=engine, process=llama)
         self._llama, self._keeper = llama, keeper
 
-    async def _send(self, server: ModelServer) -> tuple[Reply, Dialect]:
+    async def _send_limited(self, server: ModelServer) -> tuple[Reply, Dialect]:
         llama, request, params, turns = self._llama, self._request, self._params, turns_of(self._request)
-        await _restarted(llama)
         prompt = request.prompt if request.is_raw else json.dumps(request.api_messages or request.chat_messages)
         async with llama.budget.reserved(_room(llama, prompt, params.max_tokens or sys.maxsize)):
             if self._keeper is None:
-                return await super()._send(server)
+                return await super()._send_limited(server)
             async with llama.slots.taken(transcript(turns)) as slot:
                 self._params = replace(params, extra_body={**params.extra_body, "n": 1, "id_slot": slot.number})
-                reply, dialect = await super()._send(server)
+                reply, dialect = await super()._send_limited(server)
                 slot.text = transcript([*turns, reply.text])
                 if llama.adapters and len(turns) == 1 and not request.is_raw:  # a verdict reads no other turns
                     await self._keeper.keep(slot)
                 return reply, dialect
-
-
-async def _restarted(server: LlamaServer) -> None:
-    """Wait for the server, if it has crashed since the request was made."""
-    if not server.is_running or _starting.locked():
-        await asyncio.to_thread(_started, server)
 
 
 def _room(server: LlamaServer, prompt: str, max_tokens: int) -> int:
@@ -206,15 +152,8 @@ def prepare(gguf: str | None = None) -> Path:
 
 def running_server(gguf: str | None = None) -> LlamaServer:
     """This process's server of a model; see `LlamaEngine`."""
-    return _started(_server_of(gguf))
-
-
-def _started(server: LlamaServer) -> LlamaServer:
-    """Start a server, also after a crash."""
-    with _starting:
-        if not server.is_running:
-            with said_if_slow(lambda: f"loading {server.model.name}"):
-                server.start()
+    server = _server_of(gguf)
+    server.start()
     return server
 
 
@@ -247,12 +186,18 @@ def _model(gguf: str | None) -> GgufFile:
         return gguf_model(gguf)
 
     def check_memory(num_bytes: int) -> None:
-        place(model_file.NAME, num_bytes, bytes_per_token=model_file.BYTES_PER_TOKEN, contexts=CONTEXTS)
+        place(model_file.NAME, num_bytes, cache=LOCAL_CACHE, contexts=CONTEXTS)
 
     find_gpu()  # fails if llama.cpp cannot run here
-    return read_gguf(model_file.model_file(check_memory))
+    return read_gguf(model_file.model_file(model_file.GGUF, _convert, check_memory))
+
+
+def _convert(folder: Path, path: Path) -> None:
+    from quorum.models.llama_cpp.convert import write_gguf
+
+    write_gguf(folder, path)
 
 
 def _placement(model: GgufFile) -> Placement:
     contexts = [min(context, NUM_SLOTS * model.context) for context in CONTEXTS]
-    return place(model.name, model.num_bytes, bytes_per_token=model.bytes_per_token, contexts=contexts)
+    return place(model.name, model.num_bytes, cache=model.cache, contexts=contexts)

@@ -39,6 +39,11 @@ class MixedSampler(BaseSampler):
         return min((limit for limit in limits if limit is not None), default=None)
 
     @property
+    def num_cheap(self) -> int | None:
+        """Unknown: each generator gets only a share of the samples."""
+        return None
+
+    @property
     def chat(self) -> bool:
         return any(sampler.chat for sampler in self.samplers)
 

@@ -20,6 +20,7 @@ from quorum.solving.solver import check_method, stop_rule
 
 SLOW_RACE = "race:agree:2"  # `python -m lab.studies.served` measures it
 SERIAL_RACE = "race:agree:1"  # the same for a generator that writes one sample at a time
+WIDE_RACE = "race:agree:{}:3"  # the same for one that writes many at little cost
 TIMEOUT_S = 60.0  # of a request to the server
 SLOW_TIMEOUT_S = 3600.0  # two cores write about ten tokens a second
 
@@ -124,6 +125,8 @@ def _race(
     num_slots = generator.max_concurrent or DEFAULT_SLOTS
     if num_slots == 1:
         race = parse_rule(SERIAL_RACE)
+    elif generator.num_cheap is not None:
+        race = parse_rule(WIDE_RACE.format(generator.num_cheap))
     elif num_slots < DEFAULT_SLOTS or generator.is_slow:
         race = parse_rule(SLOW_RACE)
     else:

@@ -20,6 +20,7 @@ from quorum.models.openai_engine import OpenAIEngine
 from quorum.models.prompts import DEFAULT_VERDICT, LABELS
 from quorum.models.scripted import ScriptedEngine
 from quorum.models.transformers_engine import TransformersEngine
+from tests import tiny_openvino
 from tests.processes import HANGS_S, wait_until
 from tests.tiny_models import CONTEXT, arith_texts, save_tiny_model
 from tests.tiny_server import MODEL, TinyServer
@@ -44,6 +45,7 @@ class Case:
     loaded: LoadedModel | None = None
     chat: bool = False
     scores_labels: bool = True
+    is_quantized: bool = False
 
     def inputs(self, prompt: str) -> torch.Tensor:
         """The tokens that the model should see."""
@@ -68,6 +70,7 @@ CASES = (
     "openai-split",
     "openai-transformers_serve",
     "vllm-llama",
+    "openvino",
 )
 
 
@@ -76,6 +79,12 @@ def case(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
     kind, _, variant = request.param.partition("-")
     if kind == "scripted":
         yield Case(ScriptedEngine(_scripted, probs=lambda prompt, label: 0.5))
+        return
+    if kind == "openvino":
+        folder = tiny_openvino.save_tiny_checkpoint(tmp_path_factory.mktemp("model"), initializer_range=0.3)
+        with tiny_openvino.served(folder) as running:
+            loaded = load_model(str(folder), device="cpu")
+            yield Case(tiny_openvino.engine_on(running), loaded, chat=True, scores_labels=False, is_quantized=True)
         return
     if kind == "vllm":
         pytest.importorskip("vllm")
@@ -211,8 +220,8 @@ def test_greedy_ignores_seeds(case: Case) -> None:
 
 @pytest.mark.slow
 def test_greedy_equals_generate(case: Case) -> None:
-    if case.loaded is None:
-        pytest.skip("does not apply: a script has no model")
+    if case.loaded is None or case.is_quantized:
+        pytest.skip("does not apply: a script has no model, and rounded weights give other tokens")
     greedy = texts(case.engine, params=GREEDY)
     for request in REQUESTS:
         generated = _generated(case, request.prompt)

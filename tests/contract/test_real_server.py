@@ -22,7 +22,7 @@ from quorum.models import Request, SamplingParams
 from quorum.models.llama_cpp.convert import write_gguf
 from quorum.models.openai_engine import OpenAIEngine
 from quorum.models.slots import Slots
-from tests import real_servers
+from tests import real_servers, tiny_openvino
 from tests.processes import wait_until
 
 MODEL = Path(os.environ.get("QUORUM_TEST_MODELS", "nowhere")) / "smollm2-135m"
@@ -46,7 +46,7 @@ def model_file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder / "model.gguf"
 
 
-@pytest.fixture(scope="module", params=["named", "ollama", "llama.cpp"])
+@pytest.fixture(scope="module", params=["named", "ollama", "llama.cpp", "openvino"])
 def url(request: pytest.FixtureRequest) -> Iterator[str]:
     if request.param == "named":
         yield os.environ.get("QUORUM_TEST_SERVER") or pytest.skip("QUORUM_TEST_SERVER names no server")
@@ -54,6 +54,12 @@ def url(request: pytest.FixtureRequest) -> Iterator[str]:
         with real_servers.ollama() as ollama:
             ollama.add("smollm2", request.getfixturevalue("model_file"))
             yield ollama.url
+    elif request.param == "openvino":
+        folder = request.getfixturevalue("model_file").parent
+        with tiny_openvino.served(folder, context=8192) as server, pytest.MonkeyPatch.context() as patch:
+            patch.setenv("OPENAI_BASE_URL", server.url)
+            patch.setenv("OPENAI_API_KEY", server.api_key)
+            yield server.url
     else:
         with real_servers.llama_cpp(request.getfixturevalue("model_file"), context=8192) as started:
             yield started

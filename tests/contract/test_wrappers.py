@@ -30,7 +30,7 @@ class OddGenerator(BaseSampler):
 
     name = "odd"
     is_slow = chat = has_slots = draws_in_tasks = batches_greedy = has_server = calls_tools = forwards = True
-    max_concurrent, own_evaluator, torch_model = 3, "judge", MODEL
+    max_concurrent, num_cheap, own_evaluator, torch_model = 3, 2, "judge", MODEL
     keeps = False
 
     def sample(self, requests, params):

@@ -16,7 +16,8 @@ from quorum.errors import InputError, QuorumError
 from quorum.loading.by_name import load_generator
 from quorum.models import Request as SampleRequest
 from quorum.models import SamplingParams
-from quorum.models.llama_engine import MAX_REASONING_TOKENS
+from quorum.models.local.download import HubFile, download
+from quorum.models.managed_engine import MAX_REASONING_TOKENS
 from quorum.models.protocols import MAX_CHAT_TOKENS
 from tests.processes import wait_until
 from tests.tiny_gguf import TEMPLATE, THINKING_TEMPLATE, write_tiny_gguf
@@ -86,21 +87,22 @@ def test_two_files_take_turns_and_a_changed_file_is_not_resumed(tmp_path):
     assert "--overwrite" in run("sample", problems, *models, "--n", 2, *ANSWERS, "-o", rows).stderr
 
 
-def test_reasoning_follows_the_template(tmp_path):
+def test_reasoning_follows_the_switch_of_the_template(tmp_path):
     engine = load_generator(str(write_tiny_gguf(tmp_path / "a.gguf", template=THINKING_TEMPLATE)))
-    off = SamplingParams(extra_body={"chat_template_kwargs": {"enable_thinking": False}})
-    limits = [engine.token_limit(SamplingParams()), engine.token_limit(off)]
+    switches = [{"chat_template_kwargs": {"enable_thinking": is_on}} for is_on in (True, False)]
+    limits = [engine.token_limit(SamplingParams(extra_body=switch)) for switch in switches]
     assert limits == [MAX_REASONING_TOKENS, MAX_CHAT_TOKENS]
     params = SamplingParams(extra_body={"grammar": 'root ::= "Is it 4? No.\\n</think>\\n\\nIt is 5."'})
     (sample,) = engine.sample([SampleRequest(QUESTION, (0,))], params)
     assert (sample.reasoning.strip(), sample.text) == ("Is it 4? No.", "It is 5.")
 
 
-@pytest.mark.parametrize(("more", "reasons"), [("{{ messages[0].reasoning_content }}", True), ("Think well.", False)])
-def test_a_template_without_a_switch_or_the_usual_markers(more, reasons, tmp_path):
-    engine = load_generator(str(write_tiny_gguf(tmp_path / "a.gguf", template=more + TEMPLATE)))
-    off = SamplingParams(extra_body={"chat_template_kwargs": {"enable_thinking": False}})
-    assert [engine.does_reason(off), engine.does_reason(SamplingParams(), system="/think")] == [reasons] * 2
+@pytest.mark.parametrize(("says", "reasons"), [("<think>Hm", True), ("Sure", False)])
+def test_the_model_is_asked_whether_it_reasons(says, reasons, tmp_path):
+    """The first template has no marker, as that of MiniMax-M1. The second has one that is off, as Granite's."""
+    template = TEMPLATE if reasons else "{% if thinking %}Write between <think> and </think>.{% endif %}" + TEMPLATE
+    engine = load_generator(str(write_tiny_gguf(tmp_path / "a.gguf", template=template, says=says)))
+    assert engine.token_limit(SamplingParams()) == (MAX_REASONING_TOKENS if reasons else MAX_CHAT_TOKENS)
 
 
 def test_a_sample_ends_with_the_context_of_the_file(tmp_path):
@@ -195,6 +197,24 @@ def test_a_download_resumes_and_then_works_offline(hub, tmp_path):
     offline = solve("hf.co/owner/tiny-GGUF")
     assert [json.loads(one.stdout)["models"]["generator"] for one in (done, offline)] == ["tiny-Q4_K_M"] * 2
     assert "needs the network once" in solve("owner/tiny-GGUF:F32").stderr
+
+
+def test_a_bare_name_falls_back_to_another_file_and_then_works_offline(hub):
+    del hub.files["tiny-Q4_K_M.gguf"]
+    runs = [solve("hf.co/owner/tiny-GGUF:latest", env=hub.env), solve("owner/tiny-GGUF")]
+    assert [json.loads(one.stdout)["models"]["generator"] for one in runs] == ["tiny-F32"] * 2
+
+
+def test_a_file_that_is_too_large_for_http_goes_to_the_client_of_the_hub(tmp_path, monkeypatch):
+    def hf_hub_download(repository, path, *, revision, local_dir):
+        (local_dir / path).parent.mkdir(parents=True)
+        (local_dir / path).write_text(f"{repository} at {revision}")
+        return local_dir / path
+
+    monkeypatch.setattr("huggingface_hub.hf_hub_download", hf_hub_download)
+    (folder := tmp_path / "models").mkdir()
+    download([HubFile("o/n", "m.gguf", "", 63 * 10**9, "v", source=("MXFP4/m.gguf", "abc"))], folder)
+    assert [(path.name, path.read_text()) for path in folder.iterdir()] == [("m.gguf", "o/n at abc")]
 
 
 def test_downloads_all_parts_and_no_other_file(hub):

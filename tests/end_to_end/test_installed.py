@@ -53,7 +53,7 @@ def test_the_main_job_runs_in_another_folder(site: Path, tmp_path: Path) -> None
         installed = {path.relative_to(site / "quorum" / package) for path in (site / "quorum" / package).rglob("*")}
         listed = subprocess.run(["git", "ls-files"], cwd=ROOT / folder, capture_output=True, text=True).stdout.split()
         assert {Path(name) for name in listed if not name.endswith(".sh")} <= installed
-    assert (site / "quorum/models/llama_cpp/verdict.gguf").stat().st_size < 10**7
+    assert (site / "quorum/models/local/verdict.gguf").stat().st_size < 10**7
     samples = tmp_path / "samples.jsonl"
     samples.write_bytes(b"".join(gzip.decompress(DEMO_SAMPLES.read_bytes()).splitlines(keepends=True)[: 10 * 16]))
     done = subprocess.run([sys.executable, "-m", "quorum", "report", samples, "-o", "report"], **run)

@@ -24,8 +24,8 @@ from lab.studies.public_data.verified import VERDICTS_FILE
 from quorum.evaluator.local import verdict_logits
 from quorum.loading.generation import generation
 from quorum.loading.local import LOCAL
+from quorum.models.llama_cpp.cache_size import NUM_SLOTS
 from quorum.models.llama_cpp.client import LlamaClient
-from quorum.models.llama_cpp.server import NUM_SLOTS
 from quorum.models.llama_engine import LlamaEngine, running_server
 from quorum.models.options import GeneratorOptions
 from quorum.models.protocols import ReplyScore

@@ -15,9 +15,9 @@ from lab.studies.own_mistakes.prefill import Prefill
 from lab.studies.own_mistakes.questions import DATA, Question, Solution, questions, questions_with, solutions_of
 from lab.studies.served.model import Reader, restore
 from lab.studies.served.records import Records, values_file
-from quorum.models.llama_cpp.model_file import ADAPTER, REPOSITORY
 from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.llama_engine import CONTEXTS, prepare
+from quorum.models.local.model_file import ADAPTER, REPOSITORY
 from quorum.models.prompts import LABELS
 from quorum.models.remote.event_loop import run
 

@@ -21,10 +21,11 @@ from quorum.evaluator.local import verdict_logits
 from quorum.evaluator.shown_work import without_remarks
 from quorum.loading.generation import generation
 from quorum.loading.local import LOCAL
+from quorum.models.llama_cpp.cache_size import NUM_SLOTS
 from quorum.models.llama_cpp.client import LlamaClient
-from quorum.models.llama_cpp.model_file import ADAPTER
-from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
+from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.llama_engine import CONTEXTS, prepare
+from quorum.models.local.model_file import ADAPTER
 from quorum.models.openai_engine import OpenAIEngine
 from quorum.models.options import GeneratorOptions
 from quorum.models.remote.event_loop import run

@@ -7,8 +7,8 @@ race is cut short where the recorded one ended.
 import json
 from collections.abc import Iterator, Sequence
 
-from lab.studies.cascade.problems import DATA as QUESTIONS
-from lab.studies.cascade.problems import problems
+from lab.studies.questions import DATA as QUESTIONS
+from lab.studies.questions import problems
 from lab.studies.served.comparison import Comparison, Outcome, answering_time, as_written, line, pairs, writing_time
 from lab.studies.served.records import DATA, RecordedVerdicts
 from quorum.answers.policy import Policy
@@ -58,5 +58,7 @@ def comparisons(name: str, evaluator: LocalEvaluator) -> Iterator[Comparison]:
 
 
 def table() -> Table:
-    evaluator = LocalEvaluator(RecordedVerdicts(DATA / "development-verdicts.jsonl"), waits_for_samples=True)
+    evaluator = LocalEvaluator(
+        RecordedVerdicts(DATA / "development-verdicts.jsonl"), waits_for_samples=True, rereads_corrections=True
+    )
     return Table.of(line(title, list(comparisons(name, evaluator))) for name, title in SETS.items())

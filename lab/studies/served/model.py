@@ -19,10 +19,10 @@ from quorum.evaluator.local import VERDICT
 from quorum.loading.generation import generation
 from quorum.loading.local import LOCAL
 from quorum.models.llama_cpp.client import LlamaClient
-from quorum.models.llama_cpp.model_file import ADAPTER
 from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.llama_cpp.slot_pool import transcript
 from quorum.models.llama_engine import CONTEXTS, LlamaEngine, prepare, running_server
+from quorum.models.local.model_file import ADAPTER
 from quorum.models.openai_engine import TIMEOUT_S
 from quorum.models.options import GeneratorOptions
 from quorum.models.protocols import Completion, Request

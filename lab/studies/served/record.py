@@ -29,7 +29,9 @@ def problems(name: str) -> list[ProblemRow]:
 
 def recorded_models(folder: Path = DATA) -> tuple[RecordedSamples, LocalEvaluator]:
     verdicts = RecordedVerdicts(folder / "verdicts.jsonl")
-    return RecordedSamples(folder / "samples.jsonl", verdicts), LocalEvaluator(verdicts, waits_for_samples=True)
+    return RecordedSamples(folder / "samples.jsonl", verdicts), LocalEvaluator(
+        verdicts, waits_for_samples=True, rereads_corrections=True
+    )
 
 
 def served(row: ProblemRow, *, generator: RecordedSamples, evaluator: LocalEvaluator, stop: str) -> SolvedProblem:

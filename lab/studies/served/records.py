@@ -25,6 +25,13 @@ def key_of(*parts: object) -> str:
     return hashlib.sha256("\0".join(map(str, parts)).encode()).hexdigest()[:16]
 
 
+def problem_of(request: Request) -> str:
+    """The question as the model got it."""
+    before, after = PROMPTS["boxed"].split(PLACEHOLDER)
+    ((_, message),) = request.messages
+    return message.removeprefix(before).removesuffix(after)
+
+
 class Records(dict[str, Record]):
     """The records of a file by their keys. A line that an interrupted run left unfinished is dropped."""
 
@@ -102,10 +109,7 @@ class RecordedSamples:
         return [self._records[key] for key in keys if key in self._records]
 
     def _record(self, request: Request) -> None:
-        before, after = PROMPTS["boxed"].split(PLACEHOLDER)
-        ((_, message),) = request.messages
-        problem = message.removeprefix(before).removesuffix(after)
         for one in model.write(request):
             key = key_of(request.prompt, request.seeds[one.sample])
             self._records.add(key, text=one.text, num_tokens=one.num_tokens, finish_reason=one.finish_reason)
-            self._evaluator.score(problem, [one.text])
+            self._evaluator.score(problem_of(request), [one.text])

@@ -1,1 +1,1 @@
-"""The machinery of `--generator local`: download a model, convert it, and run llama.cpp. Start with `model_file.py`."""
+"""The machinery of `llama_engine.py`: find and read GGUF files, and run llama.cpp. Start with `server.py`."""

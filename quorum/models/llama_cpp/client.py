@@ -8,7 +8,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorum.errors import QuorumError
-from quorum.models.llama_cpp.server import NUM_SLOTS, LlamaServer
+from quorum.models.llama_cpp.cache_size import NUM_SLOTS
+from quorum.models.llama_cpp.server import LlamaServer
 from quorum.models.llama_cpp.slot_pool import Slot, transcript
 from quorum.models.openai_engine import TIMEOUT_S
 from quorum.models.protocols import ReplyScore, Request, SamplingParams

@@ -6,9 +6,7 @@ llama.cpp's own converter needs PyTorch and is not in any wheel. This one knows 
 import json
 import math
 import os
-import re
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -17,36 +15,22 @@ import numpy as np
 from gguf import GGMLQuantizationType as Quantization
 from numpy.typing import NDArray
 
-from quorum.errors import QuorumError
+from quorum.models.local.checkpoint import StoredTensor, float_blocks, read_config, read_template, stored_tensors
 from quorum.terminal import Progress
 
 PRE_TOKENIZERS = {"smollm3": "smaug-bpe", "llama": "smollm"}  # by architecture; tests use SmolLM2, a small `llama`
-ROWS_AT_A_TIME = 256
-_TRAINING_TAGS = re.compile(r"\{%-? *(end)?generation *-?%\}")  # llama.cpp's Jinja does not know them
 
 
-@dataclass(frozen=True)
-class StoredTensor:
-    """A tensor in bf16, at an offset in a safetensors file."""
+def _quantization(tensor: StoredTensor) -> Quantization:
+    """The embeddings are also the output layer, which suffers most from rounding."""
+    if len(tensor.shape) == 1:
+        return Quantization.F32
+    return Quantization.Q8_0 if "embed" in tensor.name else Quantization.Q4_0
 
-    name: str
-    shape: tuple[int, ...]
-    path: Path
-    offset: int
 
-    @property
-    def quantization(self) -> Quantization:
-        """The embeddings are also the output layer, which suffers most from rounding."""
-        if len(self.shape) == 1:
-            return Quantization.F32
-        return Quantization.Q8_0 if "embed" in self.name else Quantization.Q4_0
-
-    def converted(self, config: Mapping[str, Any]) -> NDArray[Any]:
-        bits = np.fromfile(self.path, "<u2", math.prod(self.shape), offset=self.offset).reshape(self.shape)
-        bits = with_paired_rows(bits, self.name.removesuffix(".weight"), config)
-        blocks = np.array_split(bits, 1 if bits.ndim == 1 else math.ceil(len(bits) / ROWS_AT_A_TIME))
-        floats = ((block.astype("<u4") << 16).view("<f4") for block in blocks)  # bf16 is the upper half of fp32
-        return np.concatenate([gguf.quants.quantize(block, self.quantization) for block in floats])
+def _converted(tensor: StoredTensor, config: Mapping[str, Any]) -> NDArray[Any]:
+    bits = with_paired_rows(tensor.bits(), tensor.name.removesuffix(".weight"), config)
+    return np.concatenate([gguf.quants.quantize(block, _quantization(tensor)) for block in float_blocks(bits)])
 
 
 def with_paired_rows(weight: NDArray[Any], layer: str, config: Mapping[str, Any]) -> NDArray[Any]:
@@ -64,40 +48,27 @@ def tensor_names(config: Mapping[str, Any]) -> gguf.TensorNameMap:
 
 def write_gguf(folder: Path, path: Path) -> None:
     """Convert the model in a folder. The file appears only when it is complete."""
-    config, tensors = json.loads((folder / "config.json").read_bytes()), list(_tensors(folder))
+    config, tensors = read_config(folder), list(stored_tensors(folder))
     names = tensor_names(config)
     unfinished = folder / path.name
     writer = gguf.GGUFWriter(unfinished, config["model_type"])
     _add_architecture(writer, config)
     _add_tokenizer(writer, config, folder)
     for tensor in tensors:
-        num_bytes = math.prod(gguf.quant_shape_to_byte_shape(tensor.shape, tensor.quantization))
+        num_bytes = math.prod(gguf.quant_shape_to_byte_shape(tensor.shape, _quantization(tensor)))
         name = names.get_name(tensor.name, try_suffixes=(".weight",)) or tensor.name
-        writer.add_tensor_info(name, tensor.shape, np.dtype(np.float32), num_bytes, raw_dtype=tensor.quantization)
+        writer.add_tensor_info(name, tensor.shape, np.dtype(np.float32), num_bytes, raw_dtype=_quantization(tensor))
     writer.write_header_to_file()
     writer.write_kv_data_to_file()
     writer.write_ti_data_to_file()
     with Progress(len(tensors), "tensors", doing="converting to 4 bits") as progress:
         for tensor in tensors:
-            writer.write_tensor_data(tensor.converted(config))
+            writer.write_tensor_data(_converted(tensor, config))
             progress.add(1)
     writer.close()
     with unfinished.open("rb") as file:
         os.fsync(file.fileno())
     unfinished.replace(path)
-
-
-def _tensors(folder: Path) -> Iterator[StoredTensor]:
-    """The safetensors package cannot read bf16 without PyTorch, so this reads the format's header."""
-    for path in sorted(folder.glob("*.safetensors")):
-        with path.open("rb") as file:
-            header = json.loads(file.read(int.from_bytes(file.read(8), "little")))
-            start = file.tell()
-        header.pop("__metadata__", None)
-        for name, entry in header.items():
-            if entry["dtype"] != "BF16":
-                raise QuorumError(f"{path}: {name} is stored in {entry['dtype']}, not in BF16. Update Quorum.")
-            yield StoredTensor(name, tuple(entry["shape"]), path, start + entry["data_offsets"][0])
 
 
 def _add_architecture(writer: gguf.GGUFWriter, config: Mapping[str, Any]) -> None:
@@ -129,5 +100,4 @@ def _add_tokenizer(writer: gguf.GGUFWriter, config: Mapping[str, Any], folder: P
     writer.add_bos_token_id(config["bos_token_id"])
     writer.add_eos_token_id(config["eos_token_id"])
     writer.add_add_bos_token(False)
-    template = (folder / "chat_template.jinja").read_text(encoding="utf-8")
-    writer.add_chat_template(_TRAINING_TAGS.sub("{#- -#}", template))
+    writer.add_chat_template(read_template(folder))

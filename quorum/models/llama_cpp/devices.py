@@ -1,7 +1,9 @@
 """The GPU that llama.cpp finds, and the largest cache that fits beside a model."""
 
+import functools
 import importlib.util
 import json
+import platform
 import re
 import shutil
 import signal
@@ -9,17 +11,17 @@ import subprocess
 import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import cache
 from typing import Literal
 
 from quorum.errors import QuorumError, explanation
 from quorum.installation import pip_command
-from quorum.models.llama_cpp.processor import BUILD, speed_advice
+from quorum.models.llama_cpp.cache_size import CacheSize
 from quorum.models.memory import GIB, available_bytes
 
 PROBE = ("-m", "quorum.models.llama_cpp.library")
 BUFFER_BYTES = GIB // 2
 GPU_MARGIN_BYTES = GIB  # llama.cpp moves layers to the CPU until this much is free; see its `common/fit.cpp`
+BUILD = "Build xllamacpp from source, which needs Rust: https://github.com/xorbitsai/xllamacpp"
 CUDA_INDEX = "https://xorbitsai.github.io/xllamacpp/whl/cu128"
 CUDA_PACKAGES = "nvidia-cuda-runtime-cu12 nvidia-cublas-cu12"
 REQUIREMENT = "xllamacpp>=2026.10.11549,<2026.11"  # as in pyproject.toml
@@ -45,7 +47,7 @@ class Placement:
     device: Literal["CPU", "GPU", "both"]
 
 
-@cache
+@functools.cache
 def find_gpu() -> Gpu | None:
     """Metal on a Mac, or what the installed build of xllamacpp supports. A child process asks llama.cpp, once.
 
@@ -80,7 +82,7 @@ def _cannot_start(said: str) -> QuorumError:
     return QuorumError(f"llama.cpp does not start: {said.rstrip('.')}.{fix or ' '}{back}")
 
 
-def place(name: str, num_bytes: int, *, bytes_per_token: int, contexts: Sequence[int]) -> Placement:
+def place(name: str, num_bytes: int, *, cache: CacheSize, contexts: Sequence[int]) -> Placement:
     """The first of some contexts that fits into the GPU, or without one, into the system's memory.
 
     Given too large a context, llama.cpp would move layers to the CPU. If it must do so anyway, the last context leaves
@@ -89,11 +91,11 @@ def place(name: str, num_bytes: int, *, bytes_per_token: int, contexts: Sequence
     Raises:
         QuorumError: not even the last one fits.
     """
-    gpu, available = find_gpu(), available_bytes()
-    needed = {context: num_bytes + context * bytes_per_token + BUFFER_BYTES for context in contexts}
+    gpu, available = find_gpu(), available_bytes() - cache.checkpoint_bytes
+    needed = {context: num_bytes + cache.num_bytes(context) + BUFFER_BYTES for context in contexts}
     on_gpu = 0 if gpu is None else max(gpu.free_bytes - GPU_MARGIN_BYTES, 0)
     if gpu is not None and gpu.shares_memory:
-        on_gpu = min(on_gpu, available)
+        on_gpu = max(min(on_gpu, available), 0)
     else:
         available += on_gpu
     for context in contexts:
@@ -102,15 +104,16 @@ def place(name: str, num_bytes: int, *, bytes_per_token: int, contexts: Sequence
     least = needed[contexts[-1]]
     if least <= available:
         return Placement(contexts[-1], "both")
+    least_gib, free_gib = (least + cache.checkpoint_bytes) / GIB, (available + cache.checkpoint_bytes) / GIB
     raise QuorumError(
-        f"{name} needs {least / GIB:.1f} GiB of memory, and {available / GIB:.1f} GiB are free. Close other programs, "
+        f"{name} needs {least_gib:.1f} GiB of memory, and {free_gib:.1f} GiB are free. Close other programs, "
         "or name a smaller GGUF file, or a model on a server: --generator URL#MODEL."
     )
 
 
 def check_fits(name: str, num_bytes: int) -> None:
     """Raise QuorumError if a model's weights alone are too large. Its file, which tells the rest, is not here yet."""
-    place(name, num_bytes, bytes_per_token=0, contexts=[0])
+    place(name, num_bytes, cache=CacheSize(), contexts=[0])
 
 
 def device_note(name: str, placement: Placement) -> str:
@@ -124,7 +127,9 @@ def device_note(name: str, placement: Placement) -> str:
             "would be faster."
         )
     if shutil.which("nvidia-smi") is None:
-        return f"{name} runs on the CPU.{speed_advice()}"
+        if (sys.platform, platform.machine()) == ("linux", "aarch64"):
+            return f"{name} runs on the CPU. The prebuilt llama.cpp lacks the fast kernels for ARM. {BUILD}"
+        return f"{name} runs on the CPU, on llama.cpp."
     pip = pip_command()  # the libraries come first, so that a failure leaves the working build
     install = f"{pip} {CUDA_PACKAGES} && {pip} --force-reinstall --index-url {CUDA_INDEX} '{REQUIREMENT}'"
     return f"{name} runs on the CPU. To use your NVIDIA GPU, run: {install}"

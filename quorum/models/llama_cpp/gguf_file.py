@@ -15,13 +15,13 @@ from pathlib import Path
 from typing import Any
 
 from quorum.errors import InputError
+from quorum.models.llama_cpp.cache_size import CacheSize, cache_size
 
 MAGIC = b"GGUF"
 VERSIONS = (2, 3)
 AGAIN = "Download the file again."
 PART = re.compile(r"-(\d{5})-of-(\d{5})(?=\.gguf$)", re.IGNORECASE)  # in the names of a model in several files
 MAX_LAYERS = 10_000  # far beyond any model
-CACHE_BYTES = 2  # of a key or a value, in fp16
 _STRING, _ARRAY = 8, 9
 _NUMBERS = {0: "B", 1: "b", 2: "H", 3: "h", 4: "I", 5: "i", 6: "f", 7: "?", 10: "Q", 11: "q", 12: "d"}  # by type
 _SAMPLING = {"temperature": "temp", "top_p": "top_p", "top_k": "top_k", "min_p": "min_p"}  # our names, and the file's
@@ -35,7 +35,6 @@ class GgufFile:
         parts: its files, mostly one. llama.cpp opens the first.
         num_bytes: of all of them.
         context: the most tokens of one text that the model was trained on.
-        bytes_per_token: of the cache. Layers with a sliding window count in full, so it may be less.
         chat_template: empty for a base model.
         sampling: the sampling parameters that the model's makers recommend, under our names.
     """
@@ -43,7 +42,7 @@ class GgufFile:
     parts: tuple[Path, ...]
     num_bytes: int
     context: int
-    bytes_per_token: int
+    cache: CacheSize
     chat_template: str
     sampling: Mapping[str, float]
 
@@ -76,7 +75,7 @@ def read_gguf(path: Path) -> GgufFile:
         parts=parts,
         num_bytes=sum(part.stat().st_size for part in parts),
         context=sizes["context_length"],
-        bytes_per_token=_bytes_per_token(sizes),
+        cache=cache_size(fields["general.architecture"], sizes),
         chat_template=fields.get("tokenizer.chat_template", ""),
         sampling={name: max(round(value, 6), 0) for name, value in recommended.items() if value is not None},
     )
@@ -101,25 +100,6 @@ def _why_no_generator(fields: Mapping[str, Any]) -> str | None:
     if architecture is None or "tokenizer.ggml.model" not in fields:
         return "the file has no model with a tokenizer"
     return None
-
-
-def _bytes_per_token(sizes: Mapping[str, Any]) -> int:
-    """Some models give their heads layer by layer. Recurrent layers have none, and no cache that grows."""
-
-    def of_layer(key: str, layer: int, default: int = 0) -> int:
-        value = sizes.get(f"attention.{key}", default)
-        return int(value[layer % len(value)] if isinstance(value, tuple) else value)
-
-    lists_windows = isinstance(sizes.get("attention.sliding_window_pattern"), tuple)
-    num_values = 0
-    for layer in range(sizes["block_count"]):
-        num_heads = of_layer("head_count", layer)
-        for part in ("key_length", "value_length"):
-            length = of_layer(part, layer, sizes.get("embedding_length", 0) // max(num_heads, 1))
-            if lists_windows and of_layer("sliding_window_pattern", layer):
-                length = of_layer(f"{part}_swa", layer, length)
-            num_values += of_layer("head_count_kv", layer, num_heads) * length
-    return int(num_values * CACHE_BYTES // (sizes.get("full_attention_interval") or 1))
 
 
 def _fields(path: Path) -> Mapping[str, Any]:

@@ -1,19 +1,21 @@
 """Find the GGUF model that a name stands for, and download it once if it is on the hub."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from pathlib import Path, PurePosixPath
 
 from quorum.errors import InputError, unknown
 from quorum.models.llama_cpp.devices import check_fits
-from quorum.models.llama_cpp.download import HubFile, alone, check_disk, download, failed_download, models_folder
 from quorum.models.llama_cpp.gguf_file import PART, GgufFile, part_names, read_gguf
 from quorum.models.llama_cpp.names import QUANT, gguf_path, split_hub_name
+from quorum.models.local.download import HubFile, alone, check_disk, download, failed_download, models_folder
 from quorum.terminal import say
 
-DEFAULT_QUANT = "Q4_K_M"  # as for llama.cpp and Ollama
+DEFAULT_QUANTS = ("Q4_K_M", "Q8_0")  # and else any model, as in `common/download.cpp` of llama.cpp
+LATEST = "latest"  # Ollama's word for the default
+DEFAULT_FILE = "default.txt"  # names the file that a repository's bare name has stood for
 _QUANT_IN_NAME = re.compile(rf"(?<![a-z0-9]){QUANT}(?![a-z0-9])", re.IGNORECASE)
-_HELPERS = re.compile(r"mmproj|^mtp-", re.IGNORECASE)  # files beside a model, which read images or draft tokens
+_HELPERS = re.compile(r"(?i:mmproj)|imatrix|mtp-|eagle3-|dflash-|dspark-")  # read images, calibrate or draft tokens
 
 
 def gguf_model(name: str) -> GgufFile:
@@ -25,8 +27,28 @@ def gguf_model(name: str) -> GgufFile:
     """
     if (on_hub := split_hub_name(name)) is None:
         return read_gguf(gguf_path(name) or Path(name))
-    repository, quant = on_hub[0], on_hub[1] or DEFAULT_QUANT
+    repository, quant = on_hub
+    if quant is None or quant == LATEST:
+        quant = _default(repository)
     return read_gguf(_stored(repository, quant) or _downloaded(repository, quant))
+
+
+def _default(repository: str) -> str:
+    """The quantization or file for a repository's bare name. The choice is kept, so that it holds offline too."""
+    kept = models_folder() / repository / DEFAULT_FILE
+    if _stored(repository, DEFAULT_QUANTS[0]):
+        return DEFAULT_QUANTS[0]
+    if kept.exists() and _stored(repository, name := kept.read_text()):
+        return name
+    name = _preferred(_listed(repository))
+    kept.parent.mkdir(parents=True, exist_ok=True)
+    kept.write_text(name)
+    return name
+
+
+def _preferred(names: Collection[str]) -> str:
+    usual = [quant for quant in DEFAULT_QUANTS if _matching(names, quant)]
+    return [*usual, *_first_parts(names), DEFAULT_QUANTS[0]][0]
 
 
 def _stored(repository: str, quant: str) -> Path | None:
@@ -79,14 +101,15 @@ def _listed(repository: str) -> dict[str, HubFile]:
         name, sha256 = PurePosixPath(file.rfilename).name, file.lfs.sha256 if file.lfs else None
         if name.endswith(".gguf"):
             url = hf_hub_url(repository, file.rfilename, revision=described.sha)
-            files[name] = HubFile(repository, name, url, file.size or 0, sha256 or described.sha or "", sha256)
+            version, source = sha256 or described.sha or "", (file.rfilename, described.sha)
+            files[name] = HubFile(repository, name, url, file.size or 0, version, sha256, source)
     return files
 
 
-def _chosen(repository: str, names: Iterable[str], quant: str) -> str:
+def _chosen(repository: str, names: Collection[str], quant: str) -> str:
     """The one file with a quantization. Raises InputError with the choices if there is none, or several."""
     models = _first_parts(names)
-    found = _matching(models, quant)
+    found = _matching(names, quant)
     if len(found) == 1:
         return found[0]
     if found:
@@ -99,11 +122,12 @@ def _chosen(repository: str, names: Iterable[str], quant: str) -> str:
     raise InputError(f"{repository}: {unknown('quantization', quant, choices)}")
 
 
-def _matching(names: Iterable[str], quant: str) -> list[str]:
+def _matching(names: Collection[str], quant: str) -> list[str]:
     """The models with a quantization or a file name. Q4_K_XL also finds UD-Q4_K_XL, if there is no plain one."""
     models, wanted = _first_parts(names), quant.upper()
-    exact = [name for name in models if wanted in (name.upper(), _quant_of(name))]
-    return exact or [name for name in models if _quant_of(name) == f"UD-{wanted}"]
+    named = [part_names(name)[0] for name in names if name.upper() == wanted]  # also if it looks like a helper
+    exact = [name for name in models if _quant_of(name) == wanted]
+    return named or exact or [name for name in models if _quant_of(name) == f"UD-{wanted}"]
 
 
 def _first_parts(names: Iterable[str]) -> list[str]:

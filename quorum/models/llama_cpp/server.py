@@ -1,34 +1,26 @@
-"""llama.cpp's server as a child process. It reads its settings from standard input, and ends when that is closed.
+"""llama.cpp's server as a child process. Run as a module, this file is the child."""
 
-So it ends with its parent, however the parent ends. Run as a module, this file is the child.
-"""
-
-import json
 import os
 import re
-import secrets
 import shutil
-import subprocess
 import sys
 import tempfile
 import weakref
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
 from quorum.errors import QuorumError
 from quorum.models.llama_cpp.cache_budget import CacheBudget
+from quorum.models.llama_cpp.cache_size import NUM_CHECKPOINTS, NUM_SLOTS
 from quorum.models.llama_cpp.gguf_file import read_gguf
 from quorum.models.llama_cpp.library import import_xllamacpp
-from quorum.models.llama_cpp.processor import num_threads
 from quorum.models.llama_cpp.slot_pool import SavedCaches, SlotPool
+from quorum.models.local.process import Parent, ServerProcess
 from quorum.models.template_date import DAY, with_date
 
-NUM_SLOTS = 8  # samples at a time
 
-
-class LlamaServer:
-    """A model on a loopback port, behind a key that only this process knows.
+class LlamaServer(ServerProcess):
+    """A GGUF file on llama.cpp.
 
     Args:
         context: tokens of all running samples together.
@@ -43,60 +35,24 @@ class LlamaServer:
 
     def __init__(self, model: Path, *, context: int, adapters: Sequence[Path] = (), reasons: bool = False) -> None:
         self.model, self.adapters, self.reasons = read_gguf(model), adapters, reasons
-        self.api_key, self.url, self.is_on_gpu = secrets.token_urlsafe(24), "", False
+        self.is_on_gpu = False
         self.budget, self.slots, self.saved = CacheBudget(context), SlotPool(NUM_SLOTS), SavedCaches()
+        self.folder = Path(tempfile.mkdtemp(prefix="quorum-slots-"))
+        weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
         dated = with_date(self.model.chat_template, DAY)
-        self._settings: dict[str, Any] = {
+        settings = {
             "model": os.path.abspath(self.model.path),
-            "name": self.model.name,
             "context": context,
             "chat_template": "" if dated == self.model.chat_template else dated,  # empty for those in the file
             "reasons": reasons,
             "adapters": list(map(str, adapters)),
-            "num_threads": num_threads(),
-            "key": self.api_key,
-            "port": 0,
+            "folder": str(self.folder),
         }
-        self.folder = Path(tempfile.mkdtemp(prefix="quorum-slots-"))
-        self._settings["folder"] = str(self.folder)
-        weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
-        self._process: subprocess.Popen[bytes] | None = None
+        super().__init__(__name__, self.model.name, settings)
 
-    @property
-    def is_running(self) -> bool:
-        return self._process is not None and self._process.poll() is None
-
-    def start(self) -> None:
-        """Load the model. After a crash, the server comes back at the same address.
-
-        Raises:
-            QuorumError: llama.cpp cannot load it.
-        """
-        with tempfile.TemporaryFile() as log:
-            # In a session of its own, so that Ctrl-C reaches only the parent, which may still finish its requests.
-            process = self._process = subprocess.Popen(
-                [sys.executable, "-P", "-m", __name__],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=log,
-                env={"OMP_WAIT_POLICY": "PASSIVE", **os.environ},  # threads that spin are very slow on busy cores
-                start_new_session=True,
-            )
-            weakref.finalize(self, _end, process)
-            assert process.stdin is not None
-            assert process.stdout is not None
-            process.stdin.write(json.dumps(self._settings).encode() + b"\n")
-            process.stdin.flush()
-            if not (address := process.stdout.readline().decode().strip()):
-                log.seek(0)
-                said = _cause(log.read().decode(errors="replace")) or f"exit code {process.wait()}"
-                raise QuorumError(f"llama.cpp cannot run {self.model.path}: {said.rstrip('.')}. {_advice(said)}")
-        self.url, self._settings["port"] = f"{address}/v1", int(address.rpartition(":")[2])
-
-
-def _end(process: "subprocess.Popen[bytes]") -> None:
-    with process:  # closes the pipes, and waits
-        process.kill()
+    def failure(self, log: str) -> QuorumError:
+        said = _cause(log)
+        return QuorumError(f"llama.cpp cannot run {self.model.path}: {said.rstrip('.')}. {_advice(said)}")
 
 
 def _cause(log: str) -> str:
@@ -111,10 +67,8 @@ def _advice(said: str) -> str:
     return "If the file is damaged, delete it and download it again."
 
 
-def _serve(settings: dict[str, Any]) -> None:
-    xllamacpp = import_xllamacpp()
-    reply = os.fdopen(os.dup(1), "w")
-    os.dup2(2, 1)  # llama.cpp logs to both
+def _serve(parent: Parent) -> None:
+    xllamacpp, settings = import_xllamacpp(), parent.settings
     params = xllamacpp.CommonParams()
     params.model.path, params.port, params.api_keys = settings["model"], settings["port"], [settings["key"]]
     params.model_alias = {settings["name"]}  # replies would name the file's whole path
@@ -124,6 +78,7 @@ def _serve(settings: dict[str, Any]) -> None:
         params.default_template_kwargs = {"enable_thinking": "false"}
     params.sampling.user_sampling_config = 2**31 - 1  # or the file could turn on penalties for repeating a number
     params.cache_ram_mib, params.cache_idle_slots = 0, False  # by default, it keeps 8 GiB of old prompts
+    params.n_ctx_checkpoints = NUM_CHECKPOINTS
     params.load_mode = (
         xllamacpp.llama_load_mode.LLAMA_LOAD_MODE_NONE
     )  # a mapped file would stay beside repacked weights
@@ -136,11 +91,11 @@ def _serve(settings: dict[str, Any]) -> None:
         server = xllamacpp.Server(params)
     except RuntimeError:  # llama.cpp has logged the cause
         sys.exit(1)
-    print(server.listening_address, file=reply, flush=True)
-    sys.stdin.read()
+    parent.tell_ready(server.listening_address)
+    parent.wait_for_end()
     shutil.rmtree(settings["folder"], ignore_errors=True)
     os._exit(0)
 
 
 if __name__ == "__main__":
-    _serve(json.loads(sys.stdin.readline()))
+    _serve(Parent())

@@ -20,6 +20,7 @@ USUAL_URL = "Most URLs end in /v1, such as http://127.0.0.1:8000/v1."
 MAX_SUGGESTED = 8  # names of models in an error
 LLAMA_CPP, LM_STUDIO, VLLM, SGLANG = "llamacpp", "organization_owner", "vllm", "sglang"  # `owned_by` of their models
 OLLAMA = "ollama"
+OPENVINO = "quorum-openvino"  # the server of `local` on x86
 OLLAMA_GREETING = "Ollama is running"  # what its root says
 OLLAMA_OWNER = "library"  # of the models that come from Ollama
 OLLAMA_NO_TEMPLATE = "{{ .Prompt }}"  # of an imported file whose template it does not know
@@ -123,6 +124,8 @@ class Identity:
         if LLAMA_CPP in owners:
             await self.check_model()
             return await self._llama_cpp()
+        if OPENVINO in owners:
+            return ServerKind(OPENVINO, is_direct=True)
         for name in (VLLM, SGLANG):
             if name in owners:
                 return ServerKind(name, MANY_CONNECTIONS, is_direct=True, penalty_field="repetition_penalty")

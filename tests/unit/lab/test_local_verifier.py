@@ -7,7 +7,7 @@ import pytest
 from lab.studies.local_verifier import shipped
 from lab.studies.local_verifier.record import recorded_rows
 from lab.studies.served import model
-from quorum.models.llama_cpp.model_file import ADAPTER
+from quorum.models.local.model_file import ADAPTER
 
 
 def test_the_adapter_is_the_one_whose_verdicts_are_recorded():

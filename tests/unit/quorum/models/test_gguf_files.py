@@ -80,7 +80,42 @@ def test_the_header_gives_context_template_and_name(tiny):
 )
 def test_the_size_of_the_cache_follows_from_the_layers(layers, more, num_bytes, tmp_path):
     path = write_tiny_gguf(tmp_path / "a.gguf", sizes={"embedding_length": 2048, "block_count": layers, **more})
-    assert read_gguf(path).bytes_per_token == num_bytes
+    assert read_gguf(path).cache.per_token == num_bytes
+
+
+GEMMA_4 = {  # 26B
+    "block_count": 30,
+    "attention.head_count_kv": [8, 8, 8, 8, 8, 2],
+    "attention.sliding_window_pattern": [True] * 5 + [False],
+    "attention.sliding_window": 1024,
+    **{f"attention.{part}_length": 512 for part in ("key", "value")},
+    **{f"attention.{part}_length_swa": 256 for part in ("key", "value")},
+}
+QWEN_3_5 = {  # 27B
+    "block_count": 64,
+    "full_attention_interval": 4,
+    "attention.head_count_kv": 4,
+    **{f"attention.{part}_length": 256 for part in ("key", "value")},
+    "ssm.conv_kernel": 4,
+    "ssm.inner_size": 6144,
+    "ssm.state_size": 128,
+    "ssm.group_count": 16,
+}
+GPT_OSS = {"block_count": 24, "attention.head_count": 8, "embedding_length": 512, "attention.sliding_window": 128}
+
+
+@pytest.mark.parametrize(
+    ("architecture", "sizes", "gib"),
+    [
+        ("gemma4", GEMMA_4, 0.625 + 1.66),
+        ("qwen35", QWEN_3_5, 2 + 1.17),
+        ("gpt-oss", GPT_OSS, 0.75 + 0.035),
+        ("phi3", GPT_OSS, 1.5),  # llama.cpp ignores the window that its files name
+    ],
+)
+def test_windows_cap_the_cache_and_recurrent_states_add_to_it(architecture, sizes, gib, tmp_path):
+    path = write_tiny_gguf(tmp_path / "a.gguf", architecture=architecture, sizes=sizes)
+    assert read_gguf(path).cache.num_bytes(32_768) / 2**30 == pytest.approx(gib, abs=0.01)
 
 
 def test_a_file_that_is_cut_off_anywhere_is_refused(tiny):
@@ -202,6 +237,30 @@ FILES = [
 )
 def test_a_quantization_finds_its_file(quant, number):
     assert hub._chosen("o/n", FILES, quant) == FILES[number]
+
+
+DRAFTS = ["eagle3-m-Q8_0.gguf", "dflash-m-BF16.gguf", "dspark-m-Q4_K_M.gguf", "m-mtp-Q8_0.gguf", "imatrix.gguf"]
+
+
+@pytest.mark.parametrize(
+    ("models", "chosen"),
+    [
+        (["m-MXFP4.gguf"], "m-MXFP4.gguf"),
+        (["m-BF16.gguf", "m-Q8_0.gguf"], "m-Q8_0.gguf"),
+        (["m-Q8_0.gguf", "m-MTP-Q4_K_M.gguf"], "m-MTP-Q4_K_M.gguf"),
+        (["Eagle-7B-Q8_0.gguf"], "Eagle-7B-Q8_0.gguf"),
+    ],
+)
+def test_a_bare_name_gets_a_model_and_never_a_draft_head(models, chosen):
+    names = DRAFTS + models
+    assert hub._chosen("o/n", names, hub._preferred(names)) == chosen
+
+
+def test_only_its_own_name_selects_a_file_that_looks_like_a_helper():
+    names = [*DRAFTS, "m-MXFP4.gguf", "m-IQ3_M-imatrix.gguf"]
+    assert hub._chosen("o/n", names, names[-1]) == names[-1]
+    with pytest.raises(InputError, match=r"Available: MXFP4$"):
+        hub._chosen("o/n", names, "Q8_0")
 
 
 @pytest.mark.parametrize(

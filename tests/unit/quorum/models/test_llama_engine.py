@@ -12,11 +12,12 @@ import torch
 from lab.studies.gguf_adapters import write_lora
 from quorum.errors import InputError
 from quorum.models import Request, SamplingParams, llama_engine
-from quorum.models.llama_cpp import model_file, slot_pool
+from quorum.models.llama_cpp import slot_pool
 from quorum.models.llama_cpp.cache_budget import CacheBudget
 from quorum.models.llama_cpp.client import LlamaClient
 from quorum.models.llama_cpp.convert import write_gguf
 from quorum.models.llama_cpp.server import LlamaServer
+from quorum.models.local import model_file
 from quorum.models.protocols import ErrorReply
 from quorum.models.remote.event_loop import run, submit
 from tests.tiny_models import CHAT_TEMPLATE, tiny_model, tiny_tokenizer
@@ -105,7 +106,7 @@ def test_samples_without_a_verdict_do_not_fill_the_disk(tmp_path, monkeypatch):
 
 
 def test_requests_that_pass_through_wait_for_room_and_have_a_length_limit(engine, monkeypatch):
-    monkeypatch.setattr(llama_engine, "FORWARDED_TOKENS", 40)
+    monkeypatch.setattr("quorum.models.managed_engine.FORWARDED_TOKENS", 40)
 
     def reply(number):
         messages = [{"role": "user", "content": str(number) * 400}]

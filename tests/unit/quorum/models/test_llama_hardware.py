@@ -10,18 +10,20 @@ from pathlib import Path
 import pytest
 
 from quorum.errors import InputError, QuorumError
-from quorum.models.llama_cpp import devices, model_file, processor
+from quorum.models.llama_cpp import devices
+from quorum.models.llama_cpp.cache_size import CacheSize
 from quorum.models.llama_cpp.devices import Gpu, Placement
-from quorum.models.llama_engine import CONTEXTS
+from quorum.models.llama_engine import CONTEXTS, LOCAL_CACHE
+from quorum.models.local import processor
 from quorum.models.memory import GIB
 
 LOCAL_BYTES = 1_900_000_000
 
 
-def placed(monkeypatch, gpu, *, system_gib=16.0, num_bytes=LOCAL_BYTES):
+def placed(monkeypatch, gpu, *, system_gib=16.0, num_bytes=LOCAL_BYTES, cache=LOCAL_CACHE):
     monkeypatch.setattr(devices, "find_gpu", lambda: gpu)
     monkeypatch.setattr(devices, "available_bytes", lambda: int(system_gib * GIB))
-    return devices.place("It", num_bytes, bytes_per_token=model_file.BYTES_PER_TOKEN, contexts=CONTEXTS)
+    return devices.place("It", num_bytes, cache=cache, contexts=CONTEXTS)
 
 
 @pytest.mark.parametrize(
@@ -44,6 +46,13 @@ def test_without_a_gpu_the_cache_follows_the_free_memory(monkeypatch):
     assert [placed(monkeypatch, None, system_gib=gib).context for gib in (5, 4, 3)] == list(CONTEXTS)
     with pytest.raises(QuorumError, match=r"needs 2.8 GiB of memory, and 2.5 GiB are free.*smaller GGUF file"):
         placed(monkeypatch, None, system_gib=2.5)
+
+
+def test_recurrent_states_take_room_on_the_gpu_and_their_checkpoints_in_the_system(monkeypatch):
+    hybrid = {"num_bytes": 4 * GIB, "cache": CacheSize(per_slot=GIB // 8)}
+    assert placed(monkeypatch, Gpu(6 * GIB, shares_memory=False), **hybrid).device == "both"
+    with pytest.raises(QuorumError, match=r"needs 7.5 GiB of memory, and 7.0 GiB are free"):
+        placed(monkeypatch, None, system_gib=7, **hybrid)
 
 
 def test_only_a_card_adds_memory(monkeypatch):

@@ -27,6 +27,7 @@ class HubFile:
     Attributes:
         version: changes with the file's content.
         sha256: of the content, if it is known.
+        source: its path in the repository, and the commit; needed for a file over 50 GB.
     """
 
     repository: str
@@ -35,6 +36,7 @@ class HubFile:
     size: int
     version: str
     sha256: str | None = None
+    source: tuple[str, str | None] | None = None
 
     def part(self, folder: Path) -> Path:
         """Where it arrives. A file that has changed on the hub is not resumed."""
@@ -85,17 +87,17 @@ def download(files: Sequence[HubFile], folder: Path) -> None:
 
 
 def _fetch(file: HubFile, folder: Path, progress: Progress) -> None:
-    """Download the rest of a file. `hf_hub_download` would start again after an interruption."""
-    from huggingface_hub.file_download import http_get
-    from huggingface_hub.utils import build_hf_headers, disable_progress_bars  # type: ignore[attr-defined]
+    from huggingface_hub.constants import MAX_HTTP_DOWNLOAD_SIZE
 
     part = file.part(folder)
-    with part.open("ab") as stream, disable_progress_bars():
-        counted, headers = cast(BinaryIO, _CountedFile(stream, progress)), build_hf_headers()
-        try:
-            http_get(file.url, counted, resume_size=stream.tell(), headers=headers, expected_size=file.size)
-        except Exception as error:
-            raise failed_download(file.repository, error) from error
+    try:
+        if file.size <= MAX_HTTP_DOWNLOAD_SIZE:
+            _fetch_rest(file, part, progress)
+        elif not part.exists():
+            _fetch_whole(file, part)
+            progress.add(file.size // MB)
+    except Exception as error:
+        raise failed_download(file.repository, error) from error
     with part.open("rb") as written:
         digest = hashlib.file_digest(written, "sha256").hexdigest()
     if file.sha256 not in (None, digest):
@@ -104,6 +106,27 @@ def _fetch(file: HubFile, folder: Path, progress: Progress) -> None:
             f"{file.name} of {file.repository} is not the file that was expected. Run the command again."
         )
     part.rename(folder / file.name)
+
+
+def _fetch_rest(file: HubFile, part: Path, progress: Progress) -> None:
+    """`hf_hub_download` would start again after an interruption."""
+    from huggingface_hub.file_download import http_get
+    from huggingface_hub.utils import build_hf_headers, disable_progress_bars  # type: ignore[attr-defined]
+
+    with part.open("ab") as stream, disable_progress_bars():
+        counted = cast(BinaryIO, _CountedFile(stream, progress))
+        http_get(file.url, counted, resume_size=stream.tell(), headers=build_hf_headers(), expected_size=file.size)
+
+
+def _fetch_whole(file: HubFile, part: Path) -> None:
+    """The hub sends its largest files only in its own protocol, Xet, which shows its own progress."""
+    from huggingface_hub import hf_hub_download
+
+    path, commit = file.source or (file.name, None)
+    staging = part.with_suffix(".xet")
+    shutil.rmtree(staging, ignore_errors=True)  # what an interrupted download has left cannot be resumed
+    Path(hf_hub_download(file.repository, path, revision=commit, local_dir=staging)).rename(part)
+    shutil.rmtree(staging)
 
 
 class _CountedFile:

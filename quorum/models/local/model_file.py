@@ -1,11 +1,12 @@
-"""The file of the local model: it is downloaded and converted once, and kept in the user's cache."""
+"""The local model: it is downloaded and converted once, and kept in the user's cache."""
 
 import shutil
 from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
 
 from quorum.errors import QuorumError
-from quorum.models.llama_cpp.download import (
+from quorum.models.local.download import (
     HubFile,
     WrongContent,
     alone,
@@ -27,48 +28,67 @@ FILES = {  # with their SHA-256
     "model-00002-of-00002.safetensors": "6c3ad90646457295723e4da5ee8afac47006e20407b122df5174693dd8d68a43",
 }
 ADAPTER = Path(__file__).with_name("verdict.gguf")  # activated LoRA for these weights; see lab/studies/local_verifier
-CONVERTED_SHARE = 0.31  # of the download; 4.5 bits a weight instead of 16
-BYTES_PER_TOKEN = 36 * 2 * 512 * 2  # the keys and values of its layers, in fp16
 
 
-def model_path() -> Path:
-    return models_folder() / f"{NAME}-Q4_0.gguf"
+@dataclass(frozen=True)
+class Form:
+    """The model as one engine reads it.
+
+    Attributes:
+        suffix: of its name in the cache.
+        num_bits: of most weights.
+        share: its size, as a share of the download.
+    """
+
+    suffix: str
+    num_bits: int
+    share: float
+
+    @property
+    def path(self) -> Path:
+        return models_folder() / f"{NAME}-{self.suffix}"
 
 
-def model_file(check_memory: Callable[[int], object]) -> Path:
-    """The model in llama.cpp's format. Only the first call needs the network, and an interrupted one resumes.
+GGUF = Form("Q4_0.gguf", num_bits=4, share=0.31)
+OPENVINO = Form("int8-v1.openvino", num_bits=8, share=0.55)  # has the adapter in it; a new graph needs a new name
+
+
+def model_file(
+    form: Form, convert: Callable[[Path, Path], None], check_memory: Callable[[int], object] | None = None
+) -> Path:
+    """The model in an engine's form. Only the first call needs the network, and an interrupted one resumes.
 
     Args:
-        check_memory: gets the size that the file will have, and may refuse it before the download starts.
+        convert: gets the folder of the download, and the path at which the result appears once it is complete.
+        check_memory: gets the size that the result will have, and may refuse it before the download starts.
 
     Raises:
         QuorumError: the hub cannot be reached, or the disk is too small.
     """
-    path = model_path()
-    if path.exists():
-        return path
-    folder = path.with_suffix(".download")
-    folder.mkdir(parents=True, exist_ok=True)
-    with alone(path.with_suffix(".lock"), NAME):
-        if not path.exists():
-            from quorum.models.llama_cpp.convert import write_gguf
-
+    if form.path.exists():
+        return form.path
+    folder = GGUF.path.with_suffix(".download")  # both forms are made from the same files
+    models_folder().mkdir(parents=True, exist_ok=True)
+    with alone(folder.with_suffix(".lock"), NAME):
+        if not form.path.exists():
+            folder.mkdir(exist_ok=True)
             if not all((folder / name).exists() for name in FILES):
-                _download(folder, check_memory)
-            write_gguf(folder, path)
+                _download(folder, form, check_memory)
+            convert(folder, form.path)
         shutil.rmtree(folder, ignore_errors=True)
-    return path
+    return form.path
 
 
-def _download(folder: Path, check_memory: Callable[[int], object]) -> None:
+def _download(folder: Path, form: Form, check_memory: Callable[[int], object] | None) -> None:
     files = [_described(name) for name in FILES]
     total = sum(file.size for file in files)
-    converted = int(CONVERTED_SHARE * total)
-    check_memory(converted)
+    converted = int(form.share * total)
+    if check_memory is not None:
+        check_memory(converted)
     check_disk(NAME, files, folder, more_bytes=converted)
     say(
-        f"Downloading {REPOSITORY} once: {total / 1e9:.1f} GB. At 4 bits it then keeps {converted / 1e9:.1f} GB in "
-        f"{folder.parent}. If you interrupt it, the download resumes."
+        f"Downloading {REPOSITORY} once: {total / 1e9:.1f} GB. At {form.num_bits} bits it then keeps "
+        f"{converted / 1e9:.1f} GB in {folder.parent}. If you interrupt it, the download resumes."
     )
     try:
         download(files, folder)

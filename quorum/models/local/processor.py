@@ -1,8 +1,6 @@
-"""How many threads llama.cpp gets, and whether its prebuilt code suits this processor."""
+"""How many threads a model on the CPU gets."""
 
 import os
-import platform
-import sys
 from pathlib import Path
 
 from quorum.errors import InputError
@@ -10,14 +8,13 @@ from quorum.runs.pool import num_workers
 
 THREADS = "QUORUM_THREADS"  # the environment variable
 DEVICES = Path("/sys/devices")
-BUILD = "Build xllamacpp from source, which needs Rust: https://github.com/xorbitsai/xllamacpp"
 
 
 def num_threads() -> int | None:
     """The user's number, or one for each physical performance core that this process may use.
 
     Threads work in lockstep, so a slow core or a hyperthread holds the others up. llama.cpp's own count on Linux skips
-    every second core of recent Intel processors, which have no hyperthreads. None leaves the count to it, as on a Mac.
+    every second core of recent Intel processors, which have no hyperthreads. None leaves it to the engine, as on a Mac.
 
     Raises:
         InputError: the user's number is invalid.
@@ -41,8 +38,3 @@ def _cpus(path: Path) -> frozenset[int]:
         return frozenset(cpu for span in spans for cpu in range(int(span[0]), int(span[-1]) + 1))
     except (OSError, ValueError):
         return frozenset()
-
-
-def speed_advice() -> str:
-    is_arm_linux = (sys.platform, platform.machine()) == ("linux", "aarch64")
-    return f" The prebuilt llama.cpp lacks the fast kernels for ARM. {BUILD}" if is_arm_linux else ""
