@@ -40,8 +40,8 @@ class MixedSampler(BaseSampler):
 
     @property
     def num_cheap(self) -> int | None:
-        """Unknown: each generator gets only a share of the samples."""
-        return None
+        """The smallest, if all are known."""
+        return min(sampler.num_cheap or 0 for sampler in self.samplers) or None
 
     @property
     def chat(self) -> bool:
