@@ -45,7 +45,7 @@ def _next_to_read(groups: Sequence[Group], scores: Scores) -> list[Candidate]:
         return sum(scores.get(candidate.sample) or 0.0 for candidate in group)
 
     def highest(group: Group) -> float:
-        return lowest(group) + len(unread(group))
+        return lowest(group) + sum(scores.get(candidate.sample) is None for candidate in group)
 
     if len(groups) < 2:
         return []
@@ -53,7 +53,8 @@ def _next_to_read(groups: Sequence[Group], scores: Scores) -> list[Candidate]:
     rivals = [group for group in others if highest(group) > lowest(leader) - TIE]
     if not rivals:
         return []
-    return [candidate for group in (leader, *rivals) for candidate in unread(group)][:1]
+    has_failed = None in scores.values()  # a missing score counts as the mean of all others
+    return [candidate for group in (leader, *(others if has_failed else rivals)) for candidate in unread(group)][:1]
 
 
 def with_estimates(groups: Sequence[Group], scores: Scores) -> PartialScores:

@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from typing import Literal, Protocol
 
 from quorum.errors import InputError
-from quorum.reranking.clusters import Cluster, largest_clusters
-from quorum.reranking.strategies import Strategy, plain_score
+from quorum.reranking.clusters import Cluster
+from quorum.reranking.strategies import Strategy, eligible, plain_score
 from quorum.types import Candidate
 
 Call = tuple[Candidate, int]  # a solution, and the number of a check
@@ -77,21 +77,29 @@ class ClusterChecks:
         return scores
 
     def total(self, strategy: Strategy, missing: float) -> float:
-        """What the strategy ranks the cluster by, with this result for the missing checks; 0 and 1 give its bounds."""
+        """What the strategy ranks the cluster by, with this in place of what is unknown; 0 and 1 give its bounds."""
         if (key := (strategy.name, missing)) not in self._totals:
             self._totals[key] = self._total(strategy, missing)
         return self._totals[key]
 
     def _total(self, strategy: Strategy, missing: float) -> float:
         scores = self.scores(missing)
-        if strategy.rank_by == "max":
-            return max(score or 0.0 for score in scores)
-        if strategy.weight is not plain_score:  # which may fall where the score rises
+        if strategy.rank_by == "sum" and strategy.weight is not plain_score:  # which may fall where the score rises
             is_open = (len(results) < self._num_checks for results in self.results)
-            scores = [missing if still else strategy.vote(s) for s, still in zip(scores, is_open, strict=True)]
-        if len(scores) == self.num_votes:
-            return sum(filter(None, scores), 0.0)
-        return sum(len(same) * (score or 0.0) for same, score in zip(self.solutions, scores, strict=True))
+            scores = [
+                None if s is None or still else strategy.weight(s) for s, still in zip(scores, is_open, strict=True)
+            ]
+        values = [missing if score is None else score for score in scores]
+        if strategy.rank_by == "max":
+            return max(values)
+        if len(values) == self.num_votes:
+            return sum(values)
+        return sum(len(same) * value for same, value in zip(self.solutions, values, strict=True))
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether any check so far gave no result."""
+        return self._num_clear < self.num_made
 
     def variance(self, num_more: int = 0) -> float:
         """Of the summed score, also after more calls. The missing results are beta-binomial at worst."""
@@ -136,6 +144,8 @@ class Exact(All):
         threats = [cluster for cluster in others if highest[cluster] > lowest - TIE]
         if not threats:
             return {}
+        if any(cluster.has_failed for cluster in clusters) and not any(c.num_left for c in (leader, *threats)):
+            return super().next_round(clusters, strategy, k)  # a missing score counts as the mean of all others
         if strategy.rank_by == "max":  # rivals can only be ruled out one by one
             return {cluster: len(cluster.solutions) for cluster in (leader, *threats)}
         if not leader.num_left:
@@ -201,14 +211,6 @@ class PartialScores:
             f"The scoring rule {rule} made {self.num_calls} of {self.num_calls + self.num_left} calls of the "
             f"evaluator, for {len(self.scores)} of {len(self.estimates)} samples."
         )
-
-
-def eligible(strategy: Strategy, clusters: Sequence[Cluster], k: int) -> Sequence[Cluster]:
-    """The clusters that a strategy may choose from. Scores decide among those that are as large as the k-th largest."""
-    if strategy.among != "largest":
-        return clusters
-    smallest = min(map(len, largest_clusters(clusters, k)), default=0)
-    return [cluster for cluster in clusters if len(cluster) >= smallest]
 
 
 def score_by_rule(

@@ -58,7 +58,7 @@ class Ranking:
         risk: the smallest accepted error rate (`--max-risk`) at which the first answer is given. By default 1 minus its
             confidence. Only read if that is calibrated.
         knows_risk: False if the confidence is calibrated, but on too few problems to bound an error rate.
-        caveat: why the confidence is not calibrated, as a sentence.
+        caveat: why the confidence is not calibrated, or what else limits it, as a sentence.
         explanation: why the first answer won, as a sentence.
     """
 

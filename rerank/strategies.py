@@ -9,7 +9,8 @@ The six of arXiv:2310.10047, for solutions X with scores S(X), in clusters G of 
     maj1       Eq. 18   majority vote (self-consistency): argmax over G of its size
     maj1.topn  Eq. 19   the same among the N best-scored solutions
 
-Where scores only rank, as raw rewards do, S is their softmax within the problem (`Cluster.scores`).
+Where scores only rank, as raw rewards do, S is their softmax within the problem (`Cluster.scores`). For
+samples without a score, see `missing_scores.py`.
 
 Each is one entry in `STRATEGIES`, which `choose` applies. Estimators, stopping rules, report titles and colours, the
 options of the command line and the HTTP API all follow from that entry. To add your own, call `register`.
@@ -27,6 +28,7 @@ from typing import Literal, get_args
 
 from quorum.errors import InputError, unknown
 from quorum.reranking.clusters import Cluster, Order, build_clusters, by_index, largest_clusters
+from quorum.reranking.missing_scores import is_majority_unscored, num_missing, with_neutral_scores
 from quorum.types import Candidate
 
 Weight = Callable[[float], float]
@@ -61,7 +63,7 @@ class Strategy:
         description: a few words that complete "chosen by ..."; may contain `{k}`.
         colour: of the line in figures, for example "#0072b2"; "currentColor" is the colour of the text.
         rank_by: what a cluster is ranked by: "size", its number of samples; "sum", the sum of its weighted scores;
-            "max", its best score. Samples without a score count only for "size".
+            "max", its best score.
         among: which samples take part: "all"; those in the k "largest" clusters; the n "best"-scored ones; or only the
             "first".
         weight: for "sum", converts a score to its weight. Maps [0, 1] to [0, 1]; stopping rules rely on that range.
@@ -81,6 +83,11 @@ class Strategy:
         return self.rank_by != "size" or self.among == "best"
 
     @property
+    def compares_single_scores(self) -> bool:
+        """Whether one high score can outweigh any number of average ones."""
+        return self.rank_by == "max" or self.among == "best"
+
+    @property
     def parameter(self) -> Literal["k", "n"] | None:
         """ "k", the number of largest clusters; "n", the number of best-scored samples; None without a parameter."""
         if self.among == "largest":
@@ -92,10 +99,13 @@ class Strategy:
         return {"k": k, "n": top_n, None: None}[self.parameter]
 
     def vote(self, score: float | None) -> float:
-        """What a sample adds to its cluster: 1 where size decides, otherwise its weight, or 0 without a score."""
+        return 0.0 if math.isnan(weight := self.weigh(score)) else weight
+
+    def weigh(self, score: float | None) -> float:
+        """What a sample adds to its cluster: 1 where size decides, otherwise its weight, or NaN without a score."""
         if self.rank_by == "size":
             return 1.0
-        return 0.0 if score is None or math.isnan(score) else self.weight(score)
+        return math.nan if score is None or math.isnan(score) else self.weight(score)
 
 
 _PAPER = (
@@ -151,17 +161,39 @@ def choose(
     check_parameters(k=k, top_n=top_n)
     if strategy.among == "first":
         return [cluster.candidates[0] for cluster in clusters if cluster.first_sample == first_sample]
+    given = clusters = eligible(strategy, clusters, k)
+    if strategy.needs_scores:
+        if not any(cluster.scores for cluster in clusters):
+            return []
+        if leaves_to_vote(strategy, clusters):
+            strategy = STRATEGIES[VOTE]
+        else:
+            clusters = with_neutral_scores(clusters)
     if strategy.among == "best":
         clusters = _best_scored(clusters, top_n, order)
     elif strategy.among == "largest" and k < len(clusters):
         clusters = largest_clusters(clusters, k, order)
-    # A cluster without scores loses to one whose scores are all 0.
-    keyed = [(_key(strategy, c), c) for c in clusters if strategy.rank_by == "size" or c.scores]
+    keyed = [(_key(strategy, cluster), cluster) for cluster in clusters]
     best = max((key for key, _ in keyed), default=None)
     tied = [cluster for key, cluster in keyed if key == best]
     if len(tied) > 1:
         tied.sort(key=lambda cluster: _place(strategy, cluster, order))
-    return [cluster.best for cluster in tied]
+    if not num_missing(given):
+        return [cluster.best for cluster in tied]
+    return [cluster.best for winner in tied for cluster in given if winner.first_sample in cluster]
+
+
+def eligible(strategy: Strategy, clusters: Sequence[Cluster], k: int) -> Sequence[Cluster]:
+    """The clusters that a strategy may choose from. Scores decide among those that are as large as the k-th largest."""
+    if strategy.among != "largest" or len(clusters) <= k:
+        return clusters
+    smallest = sorted(map(len, clusters))[-k]
+    return [cluster for cluster in clusters if len(cluster) >= smallest]
+
+
+def leaves_to_vote(strategy: Strategy, clusters: Sequence[Cluster]) -> bool:
+    """Whether too many scores are missing for a strategy, so that the majority vote chooses."""
+    return strategy.compares_single_scores and is_majority_unscored(clusters)
 
 
 def _key(strategy: Strategy, cluster: Cluster) -> tuple[float, float]:

@@ -7,13 +7,25 @@ from quorum.errors import InputError
 from quorum.reranking.candidates import CandidateSet
 from quorum.reranking.clusters import Cluster, only_ranked
 from quorum.reranking.display.names import meaning
-from quorum.reranking.scoring_rules import ALL, PartialScores, eligible
+from quorum.reranking.missing_scores import num_missing, with_neutral_scores
+from quorum.reranking.scoring_rules import ALL, PartialScores
 from quorum.reranking.selector import Needs, RankedAnswer, Ranking, Selector
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, VOTE, Strategy, choose
+from quorum.reranking.strategies import (
+    DEFAULT_K,
+    DEFAULT_TOP_N,
+    STRATEGIES,
+    VOTE,
+    Strategy,
+    choose,
+    eligible,
+    leaves_to_vote,
+)
 from quorum.types import Candidate
 
 NOT_COVERED = "The evaluator was not shown to help on questions of this kind, so the majority vote chose."
 SOFTMAX = "The scores are not probabilities, so a softmax within each problem turns them into weights."
+NEUTRAL = "Some samples have no score, so each of them counts with the mean score."
+TOO_FEW_SCORES = "Most samples with the most frequent answer have no score, so the majority vote chose."
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,8 +112,10 @@ class StrategySelector(Selector):
         num_samples, by_scores = len(samples.candidates), self.strategy.needs_scores and not uses_softmax
         calibration = self._calibration(num_samples)
         winners, answers = self._winners(samples), list[RankedAnswer]()
+        ranked = eligible(self.strategy, samples.clusters, self.k) if self.strategy.needs_scores else ()
+        neutral = {cluster.first_sample: cluster for cluster in with_neutral_scores(ranked)}
         for label, cluster in enumerate(samples.clusters if winners else ()):
-            confidence = share(cluster, num_samples, by_scores=by_scores)
+            confidence = share(neutral.get(cluster.first_sample, cluster), num_samples, by_scores=by_scores)
             answers.append(RankedAnswer(label, calibration.confidence(confidence) if calibration else confidence))
         answers.sort(key=lambda answer: (winners[0].sample not in samples.clusters[answer.label], -answer.confidence))
         mismatch = self._mismatch(num_samples) if self.calibrations and calibration is None else None
@@ -111,7 +125,7 @@ class StrategySelector(Selector):
             is_tied=len(winners) > 1,
             sample=winners[0].sample if winners else None,
             risk=calibration.risk(answers[0].confidence) if calibration and answers else None,
-            caveat=self.note if mismatch is None else f"The evaluator is {mismatch}.",
+            caveat=(self.note or self._missing_note(ranked)) if mismatch is None else f"The evaluator is {mismatch}.",
             explanation=SOFTMAX if uses_softmax else None,
         )
 
@@ -168,6 +182,11 @@ class StrategySelector(Selector):
         return choose(
             self.name, samples.clusters, first_sample=first, order=order or samples.order, k=self.k, top_n=self.top_n
         )
+
+    def _missing_note(self, clusters: Sequence[Cluster]) -> str | None:
+        if not num_missing(clusters) or not any(cluster.scores for cluster in clusters):
+            return None
+        return TOO_FEW_SCORES if leaves_to_vote(self.strategy, clusters) else NEUTRAL
 
     def _calibration(self, num_samples: int | None) -> Calibration | None:
         holds = self.calibrations is not None and num_samples is not None and num_samples == self.num_samples

@@ -279,6 +279,8 @@ def _exact(
     strategy = STRATEGIES[measure.name]
     if not strategy.needs_scores:
         return vote_S
+    if ballot.lacks_scores and ballot.correct:
+        return np.where(sizes_S == 1, vote_S, np.nan)
     if (
         (strategy.rank_by, strategy.among) == ("max", "all")
         or ballot.num_clusters == 1

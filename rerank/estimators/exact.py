@@ -64,6 +64,11 @@ class Ballot:
         return ~np.isnan(self.scores)
 
     @cached_property
+    def lacks_scores(self) -> bool:
+        """Whether some samples with an answer have a score, and others have none."""
+        return bool(0 < self.is_scored.sum() < self.sizes.sum())
+
+    @cached_property
     def is_right(self) -> BoolArray:
         """Whether each sample is correct, for metrics without a vote; (N,)."""
         return self.is_correct if self.grades is None else self.grades

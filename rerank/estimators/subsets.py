@@ -15,7 +15,7 @@ import numpy.typing as npt
 
 from quorum.reranking.clusters import SUM_DECIMALS, TINY
 from quorum.reranking.estimators.exact import Ballot, BoolArray, IntArray, units_per_score
-from quorum.reranking.strategies import STRATEGIES, Strategy, Weight, plain_score
+from quorum.reranking.strategies import STRATEGIES, VOTE, Strategy, Weight, plain_score
 from quorum.types import FloatArray
 
 ABSENT = -1  # below every key
@@ -41,6 +41,7 @@ class Subsets:
         starts = np.cumsum([0, *(ballot.num_samples for ballot in ballots)])
         self._ballots = ballots
         self.has_softmax = any(ballot.is_softmax for ballot in ballots)
+        self.lacks_scores = any(ballot.lacks_scores for ballot in ballots)
         self._samples_RS = np.concatenate([draw + start for draw, start in zip(draws, starts, strict=False)])
         self.num_drawn = self._samples_RS.shape[1]
         none = max(ballot.num_clusters for ballot in ballots)
@@ -82,10 +83,52 @@ class Subsets:
     def weights(self, weight: Weight) -> FloatArray:
         return self._drawn([ballot.weights(weight) for ballot in self._ballots])
 
+    @cached_property
+    def scores(self) -> FloatArray:
+        """See `Ballot.scores`; (R, S)."""
+        return self._drawn([ballot.scores for ballot in self._ballots])
+
+    @cached_property
+    def is_softmax(self) -> BoolArray:
+        """(R, 1)."""
+        return self._drawn([np.full(ballot.num_samples, ballot.is_softmax) for ballot in self._ballots])[:, :1]
+
     def _drawn(self, values: Sequence[npt.NDArray[Value]]) -> npt.NDArray[Value]:
         """Look up the drawn samples in an array per problem."""
         drawn: npt.NDArray[Value] = np.concatenate(values)[self._samples_RS]
         return drawn
+
+
+class NeutralSubsets(Subsets):
+    """The same subsets, with the mean of the scores that take part in place of each missing one.
+
+    Args:
+        takes_part_RS: the samples that a strategy may choose from.
+    """
+
+    def __init__(self, subsets: Subsets, takes_part_RS: BoolArray) -> None:
+        self._ballots, self._samples_RS, self.num_drawn = subsets._ballots, subsets._samples_RS, subsets.num_drawn
+        self.labels, self.num_clusters, self.has_softmax = subsets.labels, subsets.num_clusters, subsets.has_softmax
+        is_known_RS = takes_part_RS & ~np.isnan(subsets.scores)
+        self.has_scores: BoolArray = is_known_RS.any(axis=1)
+        self._is_filled_RS = takes_part_RS & ~is_known_RS & self.has_scores[:, None]
+        known_RS = np.where(is_known_RS, subsets.scores, 0.0)
+        mean_R1 = known_RS.sum(axis=1, keepdims=True) / is_known_RS.sum(axis=1, keepdims=True).clip(min=1)
+        mean_R1 = np.where(subsets.is_softmax, mean_R1, mean_R1.round(SUM_DECIMALS))
+        lowest_R1 = np.where(is_known_RS, subsets.scores, 1.0).min(axis=1, keepdims=True)
+        self._mean_R1 = mean_R1.clip(lowest_R1, known_RS.max(axis=1, keepdims=True))
+        self.scores = np.where(self._is_filled_RS, self._mean_R1, subsets.scores)
+        ranks_RS = np.unique(self.scores, return_inverse=True)[1].astype(np.int64).reshape(self.scores.shape) + 1
+        self.ranks = np.where(np.isnan(self.scores), 0, ranks_RS)
+
+    def units(self, weight: Weight) -> IntArray:
+        scale_RS = self._drawn([np.full(b.num_samples, units_per_score(b.num_samples)) for b in self._ballots])
+        units_RS: IntArray = np.rint(self.weights(weight) * scale_RS).astype(np.int64)
+        return units_RS
+
+    def weights(self, weight: Weight) -> FloatArray:
+        neutral_R1 = np.array([[weight(mean)] for mean in self._mean_R1[:, 0].tolist()])
+        return np.where(self._is_filled_RS, neutral_R1, super().weights(weight))
 
 
 def _renumbered(labels_RS: IntArray, none: int) -> tuple[IntArray, int]:
@@ -133,6 +176,21 @@ class ClusterKeys:
     @cached_property
     def sizes(self) -> IntArray:
         return self._total(None)
+
+    @cached_property
+    def is_majority_unscored(self) -> BoolArray:
+        """See `missing_scores.is_majority_unscored`; (R,)."""
+        is_scored_RC = 2 * self._total((self._subsets.ranks > 0).astype(np.int64)) >= self.sizes
+        is_largest_RC = self.sizes == self.sizes.max(axis=1, keepdims=True)
+        is_unscored_R: BoolArray = ~(is_largest_RC & is_scored_RC).any(axis=1)
+        return is_unscored_R
+
+    def takes_part(self, k: int | None) -> BoolArray:
+        """The samples with an answer; with a k, those of clusters as large as the k-th largest; (R, S)."""
+        is_eligible_RC = self.sizes > 0
+        if k is not None and k < self.sizes.shape[1]:
+            is_eligible_RC &= self.sizes >= np.sort(self.sizes, axis=1)[:, -k, None]
+        return np.take_along_axis(np.pad(is_eligible_RC, ((0, 0), (0, 1))), self._subsets.labels, axis=1)
 
     @cached_property
     def by_size(self) -> IntArray:
@@ -194,14 +252,39 @@ def outcomes(subsets: Subsets, measures: Sequence[Measure]) -> FloatArray:
     for name in {measure.name for measure in measures}:
         columns = [m for m, measure in enumerate(measures) if measure.name == name]
         ks = np.array([measures[m].k or 1 for m in columns])
-        outcomes_RM[:, columns] = _outcomes(name, ks, keys, subsets)
+        if not (subsets.lacks_scores and _needs_scores(name)):
+            outcomes_RM[:, columns] = _outcomes(name, ks, keys, subsets)
+            continue
+        vote_R1 = _outcomes(VOTE, ks[:1], keys, subsets)
+        for m, k in zip(columns, ks, strict=True):
+            neutral, votes_R = _without_gaps(measures[m], keys, subsets)
+            scored_R1 = _outcomes(name, np.array([k]), ClusterKeys(neutral), neutral)
+            outcomes_RM[:, m] = np.where(votes_R, vote_R1[:, 0], scored_R1[:, 0])
     return outcomes_RM
 
 
 def depends_on_order(subsets: Subsets, measures: Sequence[Measure]) -> BoolArray:
     """Whether another order of the same samples may change the outcome; (R, M), True where in doubt."""
     keys = ClusterKeys(subsets)
-    return np.stack([_depends_on_order(measure, keys, subsets) for measure in measures], axis=1)
+    columns = []
+    for measure in measures:
+        if subsets.lacks_scores and _needs_scores(measure.name):
+            neutral, votes_R = _without_gaps(measure, keys, subsets)
+            columns.append(~votes_R & _depends_on_order(measure, ClusterKeys(neutral), neutral))
+        else:
+            columns.append(_depends_on_order(measure, keys, subsets))
+    return np.stack(columns, axis=1)
+
+
+def _needs_scores(name: str) -> bool:
+    return name in STRATEGIES and STRATEGIES[name].needs_scores
+
+
+def _without_gaps(measure: Measure, keys: ClusterKeys, subsets: Subsets) -> tuple[Subsets, BoolArray]:
+    """The subsets as `missing_scores.py` completes them for a strategy, and those in which the vote chooses; (R,)."""
+    strategy = STRATEGIES[measure.name]
+    neutral = NeutralSubsets(subsets, keys.takes_part(measure.k if strategy.among == "largest" else None))
+    return neutral, ~neutral.has_scores | (keys.is_majority_unscored & strategy.compares_single_scores)
 
 
 def _outcomes(name: str, ks: IntArray, keys: ClusterKeys, subsets: Subsets) -> npt.NDArray[np.generic]:

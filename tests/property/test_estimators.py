@@ -9,12 +9,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from quorum.reranking.clusters import build_clusters
 from quorum.reranking.estimators.estimates import estimate
 from quorum.reranking.estimators.exact import build_ballots, maj1_curve, rr_all_curve
 from quorum.reranking.estimators.monte_carlo import mean_outcomes
 from quorum.reranking.estimators.subsets import Measure
 from quorum.reranking.grading.grade import GradedProblem
-from quorum.reranking.strategies import STRATEGIES, select
+from quorum.reranking.strategies import STRATEGIES, leaves_to_vote, select
 from quorum.types import Candidate, Problem
 from tests.own_strategies import SQUARE, SUM_OF_BEST, registered
 
@@ -110,9 +111,9 @@ def test_random_subsets_agree_with_counting_all_orders(problem: GradedProblem, d
 
 
 @settings(max_examples=12)
-@given(graded(max_size=8, scores=st.one_of(st.none(), tenths)), st.data())
+@given(graded(max_size=8, scores=tenths), st.data())
 def test_estimates_agree_with_counting_all_subsets(problem: GradedProblem, data: st.DataObject) -> None:
-    """For formulas and random subsets, without tied scores."""
+    """For formulas and random subsets, without tied scores. Missing ones tie, so the test of all orders has them."""
     spread = [None if c.score is None else (c.score + c.sample / 97) / 2 for c in problem.candidates]
     problem = build([c.answer or "-" for c in problem.candidates], spread)
     n = data.draw(st.integers(1, len(problem.candidates)))
@@ -157,7 +158,10 @@ def outcome(problem: GradedProblem, order: Sequence[int], metric: Measure) -> fl
         return share_in_largest(labels, problem.correct, metric.k or 1)
     candidates = [problem.candidates[i] for i in order]
     candidates = [Candidate(place, c.answer, c.score) for place, c in enumerate(candidates)]
+    strategy = STRATEGIES[metric.name]
     selection = select(metric.name, candidates, labels, k=metric.k or 1, top_n=metric.k or 1)
+    if problem.has_scores and (selection is None or leaves_to_vote(strategy, build_clusters(candidates, labels))):
+        return share_in_largest(labels, problem.correct, 1)  # the vote chooses, and splits its ties
     return float(selection is not None and selection.answer == "a")
 
 

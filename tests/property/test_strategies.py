@@ -78,6 +78,8 @@ def test_duplicating_everything_keeps_the_winner(name: str, given: Votes, k: int
 
 @given(scored_names, votes(min_size=1), parameters, st.floats(0, 1))
 def test_raising_the_winners_score_keeps_it(name: str, given: Votes, k: int, raised: float) -> None:
+    """Missing scores would rise too, since they count as the mean."""
+    given = Votes([Candidate(c.sample, c.answer, c.score or 0.0) for c in given.candidates], given.labels)
     before = select(name, *given, k=k, top_n=k)
     if before is None:
         return

@@ -59,8 +59,8 @@ class TestBestScore:
         assert chosen("rr.all", "bab", [0.3, 0.9, 0.9]) == 1
         assert chosen("rr.all", "bab", [0.3, 0.9, 0.9], order=[0, 2, 1]) == 2
 
-    def test_skips_samples_without_answer_or_score(self) -> None:
-        assert chosen("rr.all", "-ab", [1.0, None, 0.1]) == 2
+    def test_skips_samples_without_an_answer_and_prefers_a_high_score_to_none(self) -> None:
+        assert chosen("rr.all", "-abc", [1.0, None, 0.2, 0.1]) == 2
 
 
 class TestBestScoreOfLargest:
@@ -88,11 +88,12 @@ class TestWeightedVote:
         assert 0.1 + 0.2 != 0.3 + 0.0
         assert chosen("w.rr", "abba", [0.3, 0.1, 0.2, 0.0]) == 0
 
-    def test_a_missing_score_adds_nothing(self) -> None:
-        assert chosen("w.rr", "aaab", [None, None, 0.6, 0.7]) == 3
+    def test_a_missing_score_counts_as_the_mean(self) -> None:
+        assert chosen("w.rr", "aab", [None, 0.4, 0.7]) == 1
+        assert chosen("w.rr", "aab", [None, 0.2, 0.7]) == 2
 
-    def test_a_cluster_without_scores_is_not_ranked(self) -> None:
-        assert chosen("w.rr", "aab", [None, None, 0.0]) == 2
+    def test_a_cluster_without_scores_is_ranked(self) -> None:
+        assert chosen("w.rr", "aab", [None, None, 0.0]) == 0
 
 
 class TestWeightedVoteOfLargest:
@@ -116,8 +117,8 @@ class TestMajorityVoteOfBest:
     def test_the_last_vote_goes_to_the_lowest_of_tied_samples(self) -> None:
         assert chosen("maj1.topn", "abba", [0.5, 0.5, 0.5, 0.5], top_n=3) == 1
 
-    def test_samples_without_a_score_do_not_vote(self) -> None:
-        assert chosen("maj1.topn", "aab", [None, None, 0.1], top_n=3) == 2
+    def test_the_vote_chooses_if_the_majority_has_no_scores(self) -> None:
+        assert chosen("maj1.topn", "aab", [None, None, 0.1], top_n=1) == 0
 
 
 @pytest.mark.parametrize("name", ["maj1", "rr.all", "w.rr", "maj1.topn"])

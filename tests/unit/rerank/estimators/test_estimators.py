@@ -99,8 +99,8 @@ class TestWithoutScores:
         assert find(estimates, "maj1", 2).values.tolist() == [1.0, 1.0]
 
     def test_nan_counts_as_missing(self) -> None:
-        given = [problem("ab", [math.nan, 0.1])]
-        assert find(estimate(given), "rr.all", 2).values.tolist() == [0.0]
+        given = [problem("aab", [math.nan, math.nan, 0.1])]
+        assert find(estimate(given), "rr.all", 3).values.tolist() == [1.0]
 
     def test_a_score_without_an_answer_is_ignored(self) -> None:
         assert "rr.all" not in {e.name for e in estimate([problem("a-", [None, 0.9])])}

@@ -32,10 +32,10 @@ class TestOutcomes:
         scores = [0.1, 0.1, 0.1, 0.2, 0.3, 0.9]
         assert [outcome("w.rr.majk", k, "bbbaac", scores) for k in (1, 2, 3)] == [0.0, 1.0, 0.0]
 
-    def test_samples_without_a_score_are_not_ranked(self) -> None:
-        assert outcome("w.rr", None, "ab", [-1, 0.0]) == 0.0
-        assert outcome("w.rr", None, "ab", [0.0, -1]) == 1.0
-        assert outcome("maj1.topn", 3, "aab", [-1, -1, 0.1]) == 0.0
+    def test_samples_without_a_score_count_as_the_mean(self) -> None:
+        assert outcome("w.rr", None, "aab", [-1, 0.4, 0.7]) == 1.0
+        assert outcome("w.rr", None, "aab", [-1, 0.2, 0.7]) == 0.0
+        assert outcome("maj1.topn", 1, "aab", [-1, -1, 0.1]) == 1.0
 
     def test_a_score_without_an_answer_takes_no_place_among_the_best(self) -> None:
         assert outcome("maj1.topn", 1, "-a", [1.0, 0.1]) == 1.0
