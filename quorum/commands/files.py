@@ -11,6 +11,7 @@ from quorum.reranking.display.numbers import counted
 from quorum.runs.outputs import protect
 from quorum.samples import ReadCounts
 from quorum.samples.detection.trial import UnclearFile
+from quorum.samples.formats.slices import file_and_slice
 from quorum.samples.formats.sources import STDIN, data_files
 from quorum.samples.output import NAMES
 from quorum.samples.write import is_stream
@@ -60,16 +61,13 @@ def check_outputs(paths: Sequence[Path | None], *outputs: Path | None) -> None:
         InputError: an output is also an input or the user's file, or an input does not exist.
     """
     written = [output for output in outputs if output is not None and output.is_file()]
-    inputs = [path for path in paths if path is not None]
+    inputs = [file_and_slice(path)[0] for path in paths if path is not None]
     for path in data_files(inputs) if written and inputs else ():
         source = STDIN_FILE if path == STDIN else path
         for output in written:
             if source.exists() and output.samefile(source):
                 raise InputError(f"{output} is both input and output. Name another output with -o.")
     protect(*(output for output in outputs if output is not None and output != STDIN))
-
-
-check_not_read = check_outputs
 
 
 def choose_reading(error: InputError, arguments: Sequence[str]) -> list[str]:

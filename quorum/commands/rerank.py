@@ -146,6 +146,7 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
     from quorum.reranking.learned.reranker import Reranker
     from quorum.samples import ReadCounts
     from quorum.samples.by_problem import first_problems
+    from quorum.samples.formats.slices import file_and_slice
     from quorum.samples.read import placed_rows
 
     options, counts = read_options(args), ReadCounts()
@@ -156,7 +157,7 @@ def _choose(args: argparse.Namespace, files: Sequence[Path], output: Path) -> "R
     rows = tallied_rows(placed_rows(files, options=options, counts=counts, one_step=True), tally)
     unread = UnreadScores()
     rows = unread.watch(rows)
-    references = [] if args.references is None else sample_files([args.references])
+    references = [] if args.references is None else sample_files([file_and_slice(args.references)[0]])
     if references:
         rows = placed_with_references(rows, args.references, counts)
     if args.weights is not None:
