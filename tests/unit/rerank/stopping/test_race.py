@@ -119,13 +119,23 @@ def test_a_race_counts_votes_as_they_finish_and_cancels_the_rest():
     assert any("no guarantee" in note for note in solution.notes)
 
 
-def test_a_rule_with_a_guarantee_counts_in_order_and_keeps_its_slots_busy():
-    """The first four decide. While sample 0 runs, the short ones after them finish, and do not count."""
-    engine = Clocked([(7, 100), (7, 10), (7, 10), (7, 10), (7, 10), *[(5, 1)] * 3])
-    solution = solver(engine, "lossless", 8).solve(PROBLEM)
-    assert (solution.answer, solution.stopped, engine.now) == ("7", "decided", 100)
-    assert {candidate.answer for candidate in solution.candidates} == {"7"}
-    assert (solution.usage.completion_tokens, solution.usage.num_samples + solution.usage.num_cancelled) == (143, 8)
+def test_a_statistical_rule_counts_in_order_and_keeps_its_slots_busy():
+    """While sample 0 runs, 14 others finish. They would meet the rule, but do not count before it."""
+    engine = Clocked([(7, 25), *[(7, 10)] * 63])
+    solution = solver(engine, "anytime:0.05", 64).solve(PROBLEM)
+    assert (solution.answer, solution.stopped, engine.now) == ("7", "settled", 25)
+    assert [candidate.sample for candidate in solution.candidates] == list(range(solution.usage.num_samples))
+    assert solution.usage.num_samples < 14 < solution.usage.num_samples + solution.usage.num_cancelled
+
+
+@pytest.mark.parametrize("stop", ["lossless", "anytime:0.05", "budget:0.05"])
+@pytest.mark.parametrize(("n", "stalled"), [(8, 0), (8, 1), (32, 1)])
+def test_a_rule_does_not_wait_for_a_sample_that_cannot_matter(stop, n, stalled):
+    engine = Clocked([(5, 10_000) if i == stalled else (7, 10) for i in range(n)])
+    solution = solver(engine, stop, n).solve(PROBLEM)
+    assert (solution.answer, solution.stopped, solution.degraded) == ("7", "decided", False)
+    assert engine.now <= 40
+    assert solution.usage.num_samples <= n // 2 + 1
 
 
 @pytest.mark.parametrize("stop", ["race", "lossless"])
