@@ -13,6 +13,8 @@ else:
     FloatArray = Any  # NumPy is slow to import, and problems and candidates do not need it
 
 Solutions = Literal["words", "programs"]  # what a generator writes
+StepScore = Literal["last", "min", "prod", "mean"]  # how the scores of a solution's steps become one
+ScoreTransform = Literal["sigmoid", "minmax"]  # for scores outside [0, 1]
 # Fields of a scored row that depend on the other samples of its problem; see `quorum.reranking.batch.confidences`.
 CHOICE_FIELDS = ("selector", "num_compared", "answer_confidence", "answer_risk", "confidence_caveat")
 

@@ -4,7 +4,6 @@ import argparse
 import sys
 from pathlib import Path
 
-from quorum.commands.files import check_folder, check_outputs
 from quorum.commands.options import (
     add_estimate_arguments,
     add_grade_arguments,
@@ -15,9 +14,7 @@ from quorum.commands.options import (
     positive,
     sample_options,
 )
-from quorum.reranking.display.names import metric_names
 from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS
-from quorum.samples.formats.sources import chosen_files
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -30,7 +27,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="folder for report.html, report.json, and a paper's figure and table",
     )
     parser.add_argument(
-        "--strategy", nargs="+", metavar="NAME", help=f"rows to show, of: {', '.join(metric_names())} (default: all)"
+        "--strategy",
+        nargs="+",
+        metavar="NAME",
+        help="rows to show: strategies such as maj1, rr.all, w.rr and w.rr.majk, or pass, majk, reranker, reranker.cv "
+        "and recalculated (default: all)",
     )
     add_estimate_arguments(parser, ks=DEFAULT_KS, top_ns=DEFAULT_TOP_NS)
     parser.add_argument(
@@ -55,8 +56,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> int:
     from quorum.api.reports import report
+    from quorum.commands.files import check_folder, check_outputs
     from quorum.reranking.report.file_names import FIGURE, NAMES, PAGE, TABLE
     from quorum.reranking.report.folder import to_json
+    from quorum.samples.formats.sources import chosen_files
 
     if args.output is not None:
         check_folder(args.output)
