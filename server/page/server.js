@@ -28,12 +28,10 @@ async function fetched(path, options) {
 }
 
 async function asked(path, options) {
-  const token = path.startsWith("/v1/solves") && localStorage.getItem(TOKEN);
-  let response = await fetched(path, token ? { ...options, headers: { ...options.headers, authorization: "Bearer " + token } } : options);
-  if (token && response.status === 401) { // a server with API keys has taken over this address
-    localStorage.removeItem(TOKEN);
-    response = await fetched(path, options);
-  }
+  let response = await fetched(path, options);
+  // Only where the server asks for it: one with API keys would refuse the token, and the browser would forget its key.
+  const token = response.status === 403 && path.startsWith("/v1/solves") && localStorage.getItem(TOKEN);
+  if (token) response = await fetched(path, { ...options, headers: { ...options.headers, authorization: "Bearer " + token } });
   if (!response.ok) throw Object.assign(await failure(response), { status: response.status });
   return response;
 }
