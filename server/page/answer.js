@@ -1,7 +1,6 @@
 // The chosen answer with its support, and what each strategy would choose.
-import { byId, copyButton, count, decimal, element, note, printable } from "./dom.js";
+import { byId, copyButton, count, decimal, element, note, printable, rich } from "./dom.js";
 import { strategyInWords, withLabels } from "./form.js";
-import { rich } from "./mathematics.js";
 import { corrected, workedSolution } from "./solutions.js";
 
 const percent = (share) => Math.round(100 * share) + "%";

@@ -1,10 +1,9 @@
 // The form, the progress of a solve, and navigation between the views.
 import { showAnswer, showStrategies } from "./answer.js";
 import { Clusters } from "./clusters.js";
-import { byId, count, element, note, printable } from "./dom.js";
+import { byId, count, element, note, printable, rich } from "./dom.js";
 import { fillForm, readForm, withLabels } from "./form.js";
 import { showHistory } from "./history.js";
-import { rich } from "./mathematics.js";
 import "./reports.js";
 import { Run, stored } from "./run.js";
 import { Failure, events, get, post, takeToken } from "./server.js";
@@ -14,6 +13,7 @@ const EXAMPLES = [
   "Anton starts with 34 robots. Then he finds 21 more. He gives Mei a fifth of the robots he has. If he puts the same number of robots into each of 11 crates, how many robots does each crate hold?",
   "Fiona buys 5 dozen plates that cost $2 each. There is a sale, and everything is 10% off. How many dollars does she spend?",
 ];
+const HAS_HISTORY = document.body.dataset.hasHistory === "true";
 const MAX_WRITING = 4; // running samples that are shown
 const ANNOUNCE_MS = 1500; // between status updates, for screen readers
 
@@ -157,7 +157,7 @@ function take(run, name, data) {
   else if (name === "vote") run.phase = "scoring";
   else if (name === "score") run.score(data);
   else if (name === "error") throw new Failure(data.detail || data.title);
-  else if (name === "done") run.finish(data);
+  else if (name === "done") run.finish(HAS_HISTORY ? data : { ...data, id: null }); // no link to what is not stored
   soon();
 }
 

@@ -1,6 +1,5 @@
 // One row per answer, with bars for votes and summed score on the same scale, and its solutions inside.
-import { byId, count, decimal, element, printable } from "./dom.js";
-import { rich } from "./mathematics.js";
+import { byId, count, decimal, element, printable, rich } from "./dom.js";
 import { solutions } from "./solutions.js";
 
 // A row is updated in place, so it stays open and keeps the focus.

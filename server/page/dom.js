@@ -44,9 +44,4 @@ export const count = (number, noun) => number.toLocaleString("en") + " " + noun 
 
 export const decimal = (number, digits) => (number === null || number === undefined ? "–" : number.toFixed(digits));
 
-// Shows control characters as their pictures (␛) and marks that reverse the writing direction as �.
-export function printable(text) {
-  return text
-    .replace(/[\u0000-\u0008\u000b\u000c\u000e-\u001f]/g, (c) => String.fromCharCode(0x2400 + c.charCodeAt(0)))
-    .replace(/[\u007f-\u009f\u202a-\u202e\u2066-\u2069]/g, "\ufffd");
-}
+export const { printable, rich } = typeset; // from typeset.js, which the report's page uses too

@@ -1,6 +1,5 @@
 // The inside of a row: why the answers are equal, and the solutions, best score first.
-import { count, decimal, element, printable } from "./dom.js";
-import { rich } from "./mathematics.js";
+import { count, decimal, element, printable, rich } from "./dom.js";
 import { post } from "./server.js";
 
 const AT_ONCE = 32; // solutions to draw and explain at a time

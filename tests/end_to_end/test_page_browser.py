@@ -10,6 +10,7 @@ import pytest
 from playwright.sync_api import BrowserContext, Dialog, Page, expect
 
 from quorum.cli import main
+from quorum.reranking.report.page.formulas import Formulas
 from tests.browser import SLOWEST_MS, launched, needs_browser
 
 HOSTILE = (
@@ -266,6 +267,80 @@ def test_a_comparison_shows_both_runs_of_a_problem(browser: BrowserContext, tmp_
 def test_formulas_are_mathml(visit: Visit) -> None:
     assert visit.page.locator(".problem").nth(5).locator("math msup").count() == 1
     assert visit.page.evaluate("document.querySelector('.problem math').namespaceURI").endswith("MathML")
+
+
+def drawn(page: Page, text: str) -> dict[str, Any]:
+    """How the page draws a solution, and what it copies."""
+    formulas = Formulas()
+    script = """([segments, formulas]) => {
+      const node = document.createElement('div');
+      node.append(typeset.rich(segments, formulas));
+      const all = (name) => [...node.querySelectorAll(name)].map(part => part.textContent);
+      return {text: node.textContent, bold: all('strong'), math: all('math'), copy: typeset.source(segments, formulas)};
+    }"""
+    found: dict[str, Any] = page.evaluate(script, [formulas.segments(text), formulas.entries])
+    assert found["copy"] == text
+    return found
+
+
+def test_formulas_are_typeset_unless_they_are_broken_or_hostile(visit: Visit) -> None:
+    for latex in (r"\boxed{\frac12}", r"a\quad b", r"\text{<b>}", r"\begin{align*} a &= 1 \\ b &= 2 \end{align*}"):
+        assert len(drawn(visit.page, rf"\[{latex}\] and \({latex}\)")["math"]) == 2, latex
+    for latex in (
+        *(r"\href{javascript:alert(1)}{x}", r"\style{color:red}{x}", r"\class{a}{x}", r"\id{data}{x}", r"\ref{a}"),
+        *(r"\includegraphics{a.png}", r"\def\a{\a\a}\a", r"\newcommand{\a}{b}\a", r"\frac{1}", r"\unheardof"),
+        *(r"\hspace{9999999em}", r"\hspace{99cm}", r"\rule{9999em}{9999em}", r"\raise 99999em x", r"a\kern-999em b"),
+        *(r"{a \above 99em b}", r"\left(x", "{" * 300),
+    ):
+        assert drawn(visit.page, f"${latex}$")["text"] == f"${latex}$"
+    assert visit.console == []
+
+
+def test_stars_make_bold_text_but_not_of_powers(visit: Visit) -> None:
+    assert drawn(visit.page, "1. **Step one:** add. So **$x$ is 5**.")["text"] == "1. Step one: add. So x is 5."
+    assert drawn(visit.page, "**A** and **B**, **2*3**")["bold"] == ["A", "B", "2*3"]
+    for text in (
+        *("2**3 + 4**5", "2 ** 3 + 4 ** 5", "x**2 + y**2", "(a+b)**2 - (c)**n", "a[0]**k + b**n", "f(**a, **b)"),
+        *("****", "** not **", "**open", "**one\nline**"),
+    ):
+        assert drawn(visit.page, text)["text"] == text
+
+
+def test_copies_a_solution_as_it_was_written(browser: BrowserContext, tmp_path: Path) -> None:
+    text = "**So** \\(2 + 3 = 5\\), $x$ and\n\\[ \\boxed{5} \\]"
+    rows = [{"id": "p", "sample": i, "expected_answer": "5", "generation": text} for i in range(2)]
+    browser.grant_permissions(["clipboard-read", "clipboard-write"])
+    page = browser.new_page()
+    page.goto(report_page(tmp_path, rows).as_uri())
+    page.click(".problem > summary")
+    page.locator(".candidate > summary").first.click()
+    expect(page.locator(".text .calculation.right math")).to_have_count(1)
+    page.get_by_role("button", name="Copy solution").click()
+    expect(page.get_by_role("button", name="Copied")).to_be_visible()
+    assert page.evaluate("navigator.clipboard.readText()") == text
+    page.close()
+
+
+def test_a_tie_is_neither_a_right_nor_a_wrong_vote(browser: BrowserContext, tmp_path: Path) -> None:
+    rows = [
+        {"id": f"p{i}", "sample": sample, "expected_answer": "7", "predicted_answer": answer}
+        for i in range(8)
+        for sample, answer in enumerate("78")
+    ]
+    page = browser.new_page()
+    page.goto(report_page(tmp_path, rows).as_uri())
+    expect(page.get_by_role("button", name="Vote wrong (0)", exact=True)).to_be_disabled()
+    page.get_by_role("button", name="Vote tied (8)").click()
+    expect(page.get_by_text("vote tied", exact=True)).to_have_count(8)
+    page.close()
+
+
+@pytest.mark.parametrize("width", [1024, 1280, 1920])
+def test_a_long_description_leaves_room_for_the_tests(visit: Visit, width: int) -> None:
+    visit.page.set_viewport_size({"width": width, "height": 800})
+    visit.page.locator("#strategies summary").click()
+    visit.page.locator("#results small").first.evaluate("node => { node.textContent = 'a long text '.repeat(12); }")
+    assert visit.page.locator("#results").evaluate("table => table.offsetWidth <= table.parentNode.clientWidth")
 
 
 def test_hostile_text_is_inert(visit: Visit) -> None:

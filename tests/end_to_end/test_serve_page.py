@@ -1,5 +1,6 @@
 """The web page in headless Chromium with a real server."""
 
+import hashlib
 import json
 import re
 import sqlite3
@@ -13,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.sync_api import Browser, Dialog, Page, expect
+from playwright.sync_api import Browser, Dialog, Page, Route, expect
 
 from quorum.cli import main
 from tests import chat_server
@@ -393,20 +394,32 @@ def test_an_entry_is_deleted_after_a_question(written: Written, visiting: Open) 
     expect(page.get_by_role("alert")).to_have_text("There is no solve with this ID.")
 
 
-def test_the_token_of_the_printed_link_goes_to_the_history_only(written: Written, visiting: Open) -> None:
-    page = visiting(written.url, path="/#token=a-b_C").page
+def test_another_account_opens_the_history_with_the_printed_token(written: Written, visiting: Open) -> None:
+    def refuse_without_token(route: Route) -> None:
+        if route.request.headers.get("authorization") == "Bearer a-b_C":
+            route.continue_()
+        else:
+            route.fulfill(status=403, json={"detail": "Open the printed link."})
+
+    written.write(["#### 4"])
+    visit = visiting(written.url, quiet=False)
+    page = visit.page
+    page.route(re.compile("/v1/solves"), refuse_without_token)
+    visit.ask("Whose?", n=2)
+    visit.done()
+    page.get_by_role("link", name="History").click()
+    expect(page.locator("#history-note")).to_have_text("Open the printed link.")
+    page.go_back()
+    expect(page.locator(".card .value")).to_be_visible()
+    page.goto(f"{written.url}/#token=a-b_C")
     expect(page).to_have_url(f"{written.url}/#")
-    with page.expect_request("**/v1/models") as other:
-        page.reload()
-    with page.expect_request("**/v1/solves?*") as listing:
-        page.get_by_role("link", name="History").click()
-    assert listing.value.headers["authorization"] == "Bearer a-b_C"
-    assert "authorization" not in other.value.headers
+    page.get_by_role("link", name="History").click()
+    expect(page.locator(".solves a").first).to_have_text("Whose?")
 
 
-def test_works_with_an_api_key_and_forgets_an_old_token(tmp_path: Path, visiting: Open) -> None:
+def test_works_with_an_api_key_despite_an_old_token(tmp_path: Path, visiting: Open) -> None:
     key = "k" * 32
-    with serving(tmp_path, api_keys={"team": key}) as url:
+    with serving(tmp_path, keys=[{"name": "team", "sha256": hashlib.sha256(key.encode()).hexdigest()}]) as url:
         credentials = {"username": "any", "password": key}
         visit = visiting(url, path="/#token=old", quiet=False, http_credentials=credentials)
         visit.ask(QUESTION, n=4)
@@ -538,7 +551,8 @@ def test_opens_two_reports_side_by_side(written: Written, visiting: Open, tmp_pa
     assert {request.removeprefix(visit.url) for request in visit.requests} <= {"/", "/v1/models", *ASSETS}
 
 
-ASSETS = {f"/page/{entry.name}" for entry in (files("quorum.server") / "page").iterdir()}
+FOLDERS = files("quorum.server") / "page", files("quorum.reranking.report.page") / "typeset"
+ASSETS = {f"/page/{entry.name}" for folder in FOLDERS for entry in folder.iterdir()}
 
 
 def test_a_hostile_report_stays_in_its_frame(written: Written, visiting: Open, tmp_path: Path) -> None:

@@ -49,9 +49,10 @@ def render_document(
         reading: the sentences on what was read.
         data: the list of problems, from `page_data`.
     """
-    style, script = _asset("page.css"), _asset("page.js")
+    style = _assets("typeset/temml.css", "page.css")
+    script = _assets("typeset/temml.min.js", "typeset/typeset.js", "page.js")
     contents = [*sections, PageSection("problems", "Problems", ""), settings]
-    before, after = _asset("template.html").split("$data")
+    before, after = _assets("template.html").split("$data")
     yield Template(before).substitute(
         policy=_policy(style, script),
         title=escape(title),
@@ -115,8 +116,8 @@ def to_script_json(value: Any) -> str:
     return text
 
 
-def _asset(name: str) -> str:
-    return (files("quorum.reranking.report.page") / name).read_text(encoding="utf-8")
+def _assets(*names: str) -> str:
+    return "\n".join((files("quorum.reranking.report.page") / name).read_text(encoding="utf-8") for name in names)
 
 
 def _policy(style: str, script: str) -> str:

@@ -1,83 +1,42 @@
-"""Formulas in a text, as MathML for the scripts of the pages, with marks for its answer and its calculations.
+"""Splits a text into plain text, formulas, and marks for its answer and its calculations.
 
-Generated LaTeX may be hostile, and latex2mathml copies parts of it into attributes such as link targets and styles. So
-its output is rebuilt from allowed tags, attributes and values only, and sent as JSON. Formulas that cannot be converted
-are shown as their source.
+The browser typesets a formula when it is shown; see `typeset/typeset.js`.
 """
 
-import html
-import operator
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from functools import lru_cache
-from typing import Any, Literal
-from xml.etree.ElementTree import Element
-
-from quorum.arithmetic.claims import claims
+from typing import Literal
 
 MAX_LATEX = 400  # characters; longer formulas stay text
-MAX_NODES = 600
-MAX_DEPTH = 40
-MAX_FORMULAS = 30_000  # distinct formulas per page; each takes about 70 microseconds and 200 bytes
-
-# tag -> number of children it must have; None for any
-ALLOWED_TAGS: dict[str, int | None] = {
-    "math": None, "mrow": None, "mi": 0, "mn": 0, "mo": 0, "ms": 0, "mtext": 0, "mspace": 0, "mfrac": 2,
-    "msqrt": None, "mroot": 2, "mstyle": None, "msup": 2, "msub": 2, "msubsup": 3, "mover": 2, "munder": 2,
-    "munderover": 3, "mtable": None, "mtr": None, "mtd": None, "menclose": None, "mpadded": None,
-    "mphantom": None, "merror": None,
-}  # fmt: skip
-ALLOWED_ATTRIBUTES = frozenset({
-    "accent", "accentunder", "columnalign", "columnlines", "columnspacing", "depth", "display",
-    "displaystyle", "fence", "form", "height", "linethickness", "lspace", "mathvariant", "maxsize",
-    "minsize", "movablelimits", "notation", "rowlines", "rowspacing", "rspace", "scriptlevel",
-    "separator", "stretchy", "voffset", "width",
-})  # fmt: skip
-# Names, or lengths below 4 em: `\hspace{9999999em}` would make the page that wide
-LENGTH = r"[+-]?(?:[0-3](?:\.\d{1,4})?|\.\d{1,4})(?:em|ex|px|pt)?"
-ALLOWED_VALUE = re.compile(rf"[A-Za-z][A-Za-z ]{{0,39}}|{LENGTH}(?: {LENGTH}){{0,15}}")
-
-# Definitions can expand without bound; the other commands copy their argument into an attribute
-REFUSED_COMMAND = re.compile(
-    r"\\(?:def|edef|gdef|let|(?:re)?newcommand|providecommand|newenvironment|DeclareMathOperator|"
-    r"href|url|class|cssId|style|data|html\w*|include\w*|input)(?![A-Za-z])"
-)
 
 FORMULA = re.compile(
-    r"(?=[\\$])(?:(?<!\\)\\\[(?P<bracket>.{1,400}?)\\\]"
-    r"|(?<!\\)\\\((?P<paren>.{1,400}?)\\\)"
-    r"|\$\$(?P<dollars>[^$]{1,400})\$\$"
-    r"|(?<![\\$\w])\$(?!\s)(?P<dollar>(?:\\\$|[^$\n]){1,400}(?<![\s\\]))\$(?![\d$])"
-    r"|(?P<boxed>\\boxed(?=\{)))",
+    r"\\(?<!\\\\)(?:\[(?P<bracket>.{1,400}?)\\\]|\((?P<paren>.{1,400}?)\\\)|(?P<boxed>boxed(?=\{)))"
+    r"|\$(?:\$(?P<dollars>[^$]{1,400})\$\$"
+    r"|(?<![\\$\w]\$)(?!\s)(?P<dollar>(?:\\\$|[^$\n]){1,400}(?<![\s\\]))\$(?![\d$]))",
     re.DOTALL,
 )
 PROSE = re.compile(r"[A-Za-z]{3,} [A-Za-z]{3,}")  # `$5 for lunch and 6$` is money, not mathematics
 LATEX_IN_ANSWER = re.compile(r"\\[A-Za-z]|[\^_{}]")
-# Numbers and plain words, which do not change the layout of a formula
-LITERAL = re.compile(r"((?<=\\text\{)[A-Za-z ][A-Za-z0-9 ',.:/()-]*(?=\})|(?<![\d.^_])\d+(?:\.\d+)?)")
-PLACEHOLDERS = tuple(str(7000 + number) for number in range(MAX_LATEX))
+DELIMITER = re.compile(r"\$|(?<!\\)\\[(\[]")
+OPENING = {"bracket": r"\[", "paren": r"\(", "dollars": "$$", "dollar": "$", "boxed": ""}  # by the group of FORMULA
 
-MathTree = list[Any]  # [tag, text], [tag, child, ...] or [tag, {attribute: value}, ...]; children are trees
+Formula = tuple[str, str]  # its LaTeX, and the delimiter that opens it
 Segments = list[str | int]  # plain text, and indices of formulas
 
 
 @dataclass(slots=True)
 class Formulas:
-    """The distinct formulas of a page, as LaTeX with its MathML tree. Texts refer to them by index."""
+    """The distinct formulas of a page. Texts refer to them by index."""
 
-    entries: list[tuple[str, MathTree]] = field(default_factory=list)
-    _indices: dict[tuple[str, bool], int | None] = field(default_factory=dict)
+    entries: list[Formula] = field(default_factory=list)
+    _indices: dict[Formula, int] = field(default_factory=dict)
 
-    def index(self, latex: str, *, is_block: bool = False) -> int | None:
-        """The index of a formula; None if it cannot be converted and stays text."""
-        key = latex, is_block
-        if key not in self._indices:
-            tree = to_mathml(latex, is_block=is_block) if len(self.entries) < MAX_FORMULAS else None
-            self._indices[key] = None if tree is None else len(self.entries)
-            if tree is not None:
-                self.entries.append((latex, tree))
-        return self._indices[key]
+    def index(self, formula: Formula) -> int:
+        index = self._indices.setdefault(formula, len(self.entries))
+        if index == len(self.entries):
+            self.entries.append(formula)
+        return index
 
     def segments(self, text: str) -> Segments:
         """Split a text into plain text and formulas: `$...$`, `$$...$$`, `\\(...\\)`, `\\[...\\]`, `\\boxed{...}`.
@@ -95,109 +54,38 @@ class Formulas:
         found: list[tuple[int, int, str | int]] = []
         end = 0
         for match in FORMULA.finditer(text):
-            if match.start() < end:
+            start, stop = match.span()
+            kind = match.lastgroup or ""
+            latex = match[kind]
+            if kind == "boxed":
+                stop = _closing_brace(text, stop)
+                latex = text[start:stop]
+            is_prose = kind == "dollar" and "\\" not in latex and PROSE.search(latex) is not None
+            if start < end or not latex or is_prose:
                 continue
-            latex, stop, is_block = _delimited(text, match)
-            index = None if latex is None else self.index(latex, is_block=is_block)
-            if index is not None:
-                if match.start() > end:
-                    found.append((end, match.start(), text[end : match.start()]))
-                found.append((match.start(), stop, index))
-                end = stop
+            if start > end:
+                found.append((end, start, text[end:start]))
+            found.append((start, stop, self.index((latex, OPENING[kind]))))
+            end = stop
         if end < len(text) or not found:
             found.append((end, len(text), text[end:]))
         return found
 
     def answer(self, text: str) -> Segments:
         """An answer as a single formula if it contains LaTeX, otherwise as text."""
-        index = self.index(text) if LATEX_IN_ANSWER.search(text) and "$" not in text else None
-        return self.segments(text) if index is None else [index]
+        if LATEX_IN_ANSWER.search(text) and len(text) <= MAX_LATEX and not DELIMITER.search(text):
+            return [self.index((text, ""))]
+        return self.segments(text)
 
 
-def to_mathml(latex: str, *, is_block: bool = False) -> MathTree | None:
-    """Convert one formula.
-
-    Returns:
-        A tree of allowed nodes; None if the formula is too long, does not parse, defines commands, contains links, or
-        gives MathML that browsers would draw wrongly.
-    """
-    if len(latex) > MAX_LATEX or REFUSED_COMMAND.search(latex):
-        return None
-    parts = LITERAL.split(latex if "\\ " in latex else latex.strip(" \n"))
-    if (layout := _layout(tuple(parts[::2]), is_block)) is None:
-        return _converted(latex, is_block)
-    return _filled(layout, dict(zip(PLACEHOLDERS, parts[1::2], strict=False)))
-
-
-@lru_cache(maxsize=4096)
-def _layout(around_literals: tuple[str, ...], is_block: bool) -> MathTree | None:
-    r"""The tree with placeholders, which most formulas share with others. None if one is split, as in `\frac12`."""
-    placeholders = PLACEHOLDERS[: len(around_literals) - 1]
-    tree = _converted("".join(map(operator.add, around_literals, (*placeholders, ""))), is_block)
-    written = repr(tree)
-    return tree if all(written.count(repr(placeholder)) == 1 for placeholder in placeholders) else None
-
-
-def _filled(layout: MathTree, literals: Mapping[str, str]) -> MathTree:
-    if isinstance(last := layout[-1], str):
-        return [*layout[:-1], literals[last].replace(" ", "\u00a0")] if last in literals else layout
-    return [_filled(part, literals) if isinstance(part, list) else part for part in layout]
-
-
-def _converted(latex: str, is_block: bool) -> MathTree | None:
-    from latex2mathml.converter import Converter
-
-    try:
-        element = Converter(display="block" if is_block else "inline").convert_to_element(latex)
-        if sum(1 for _ in element.iter()) > MAX_NODES:
-            return None
-        return _rebuild(element, depth=0)
-    except Exception:  # the library raises IndexError, KeyError, RecursionError, ... for formulas it cannot read
-        return None
-
-
-def _delimited(text: str, match: re.Match[str]) -> tuple[str | None, int, bool]:
-    """The LaTeX of a match, where it ends, and whether it is displayed on its own line."""
-    kind = match.lastgroup
-    if kind == "boxed":
-        stop = _closing_brace(text, match.end())
-        return (None if stop is None else text[match.start() : stop]), stop or match.end(), False
-    latex = match[kind or 0]
-    is_prose = kind == "dollar" and "\\" not in latex and PROSE.search(latex) is not None
-    return (None if is_prose else latex), match.end(), kind in ("bracket", "dollars")
-
-
-def _closing_brace(text: str, start: int) -> int | None:
-    """The end of the braced group that opens at `start`; None if it is unclosed or too long."""
+def _closing_brace(text: str, start: int) -> int:
+    """The end of the braced group that opens at `start`; 0 if it is unclosed or too long."""
     depth = 0
     for i in range(start, min(len(text), start + MAX_LATEX)):
         depth += {"{": 1, "}": -1}.get(text[i], 0)
         if depth == 0:
             return i + 1
-    return None
-
-
-def _rebuild(element: Element, *, depth: int) -> MathTree:
-    """The element as a tree of allowed nodes.
-
-    Raises:
-        ValueError: a tag that is not allowed, a missing child, or an unknown command.
-    """
-    tag = element.tag
-    if depth > MAX_DEPTH or ALLOWED_TAGS.get(tag, -1) not in (None, len(element)):
-        raise ValueError(tag)
-    if tag == "mrow" and len(element) == 1:
-        return _rebuild(element[0], depth=depth + 1)
-    text = html.unescape(element.text or "")
-    if text.startswith("\\") and len(text) > 1:
-        raise ValueError(text)
-    attributes = {
-        name: value
-        for name, value in sorted(element.items())
-        if name in ALLOWED_ATTRIBUTES and ALLOWED_VALUE.fullmatch(value) and value != "inline"
-    }
-    children = [_rebuild(child, depth=depth + 1) for child in element]
-    return [tag, *([attributes] if attributes else []), *([text] if text else []), *children]
+    return 0
 
 
 Kind = Literal["mark", "wrong", "right"]  # the answer, a wrong calculation, a right one; the first wins in a formula
@@ -212,18 +100,21 @@ def marked_segments(
     formulas: Formulas,
     *,
     answer: tuple[int, int] | None = None,
-    marks: Iterable[tuple[int, int, bool]] | None = None,
+    marks: Iterable[tuple[int, int, bool]],
 ) -> Marked:
     """Split a solution into text, formulas and marked parts. A formula with a marked part is marked as a whole.
 
     Args:
         answer: where the answer stands.
-        marks: the `claims` of the text, if they were read before.
+        marks: the `claims` of the text.
     """
-    spans = _apart(claims(text) if marks is None else marks, answer)
+    spans = _apart(marks, answer)
     found: Marked = []
     first = last = 0
     for start, end, segment in formulas.pieces(text):
+        if first == len(spans) or end <= spans[first][0]:
+            found.append(segment)
+            continue
         while first < len(spans) and spans[first][1] <= start:
             first += 1
         last = max(first, last)

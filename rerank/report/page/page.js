@@ -1,10 +1,7 @@
 "use strict";
-// Generated text is only ever set as text nodes, and formulas are built from tags and attributes that
-// `formulas.py` allows.
-// Nothing here parses HTML.
+// Generated text is only ever set as text nodes, or drawn by `typeset.js`. Nothing here parses HTML.
 (() => {
   const PAGE_SIZE = 10;
-  const MATHML = "http://www.w3.org/1998/Math/MathML";
 
   let data = null;
   let haystacks = null;
@@ -12,9 +9,8 @@
   const byId = (id) => document.getElementById(id);
 
   // A problem: {id, text, expected, num_samples, clusters: [[answer, votes, sum, max, isCorrect]],
-  // samples: [[sample, cluster, score, model, text]] of the first ones, chosen: [cluster per strategy], unknown}
+  // samples: [[sample, cluster, score, model, text, isChecked]] of the first ones, chosen: [cluster per strategy], unknown}
   // In a comparison it is the problem of run A, and `other` is that of run B.
-  const vote = (p) => p.chosen[data.strategies.indexOf("maj1")];
   const isRight = (p, cluster) => cluster !== null && p.clusters[cluster][4] === 1;
   // null: the strategy chose nothing, because the problem has no scores or no answers.
   const disagree = (p) => new Set(p.chosen.filter((cluster) => cluster !== null)).size > 1;
@@ -34,13 +30,15 @@
   ];
   // What the learned reranker chooses, or else summed scores.
   const reranked = (p) => (p.reranker ? p.reranker[0] : data.has_scores ? p.chosen[data.strategies.indexOf("w.rr")] : null);
-  const changes = (p, from, to) => p.graded && reranked(p) !== null && isRight(p, vote(p)) === from && isRight(p, reranked(p)) === to;
+  const isVote = (p, expected) => p.graded && verdict(p) === expected;
+  const changes = (p, from, to) => isVote(p, from) && reranked(p) !== null && isRight(p, reranked(p)) === to;
   const FILTERS = [
-    ["vote-wrong", "Vote wrong", (p) => p.graded && !isRight(p, vote(p))],
+    ["vote-wrong", "Vote wrong", (p) => isVote(p, "wrong")],
+    ["vote-tied", "Vote tied", (p) => isVote(p, "tied")],
     ["disagree", "Strategies disagree", disagree],
-    ["rescuable", "Vote wrong, some sample right", (p) => p.graded && !isRight(p, vote(p)) && numRight(p) > 0],
-    ["repaired", "Reranking repairs the vote", (p) => changes(p, false, true)],
-    ["broken", "Reranking breaks the vote", (p) => changes(p, true, false)],
+    ["rescuable", "Vote wrong, some sample right", (p) => isVote(p, "wrong") && numRight(p) > 0],
+    ["repaired", "Reranking repairs the vote", (p) => changes(p, "wrong", true)],
+    ["broken", "Reranking breaks the vote", (p) => changes(p, "right", false)],
     ["nothing", "No answer", (p) => p.clusters.length === 0],
     ["unknown", "Not comparable", (p) => p.unknown > 0],
   ];
@@ -57,36 +55,8 @@
     return node;
   }
 
-  function mathml(tree) {
-    const [tag, ...rest] = tree;
-    const node = document.createElementNS(MATHML, tag);
-    for (const part of rest) {
-      if (typeof part === "string") node.append(part);
-      else if (Array.isArray(part)) node.append(mathml(part));
-      else for (const [name, value] of Object.entries(part)) node.setAttribute(name, value);
-    }
-    return node;
-  }
-
-  function rich(segments) {
-    const fragment = document.createDocumentFragment();
-    for (const segment of segments || []) {
-      if (typeof segment === "string") fragment.append(segment);
-      else if (typeof segment === "object") { // a calculation: {right: [...]} or {wrong: [...]}
-        const [[kind, inside]] = Object.entries(segment);
-        fragment.append(element("span", { class: "calculation " + kind, title: "This calculation is " + kind + "." }, rich(inside)));
-      } else {
-        const [latex, tree] = data.formulas[segment];
-        const node = mathml(tree);
-        node.setAttribute("aria-label", latex);
-        fragment.append(node);
-      }
-    }
-    return fragment;
-  }
-
-  const plain = (segments) => (segments || []).map((s) =>
-    (typeof s === "string" ? s : typeof s === "object" ? plain(Object.values(s)[0]) : data.formulas[s][0])).join("");
+  const rich = (segments) => typeset.rich(segments || [], data.formulas);
+  const plain = (segments) => typeset.source(segments || [], data.formulas);
   const number = (value, digits) => (value === null ? "–" : value.toFixed(digits));
   const chip = (text, kind) => element("span", { class: "chip " + (kind || "") }, text);
 
@@ -134,12 +104,12 @@
 
   function chips(p) {
     const row = element("div", { class: "chips" });
+    const kinds = { right: "good", wrong: "bad", tied: "" };
     if (p.other) {
-      const kinds = { right: "good", wrong: "bad", tied: "" };
       runs(p).forEach((run, i) => row.append(chip("AB"[i] + " " + verdict(run), kinds[verdict(run)])));
       return row;
     }
-    if (p.graded) row.append(isRight(p, vote(p)) ? chip("vote right", "good") : chip("vote wrong", "bad"));
+    if (p.graded) row.append(chip("vote " + verdict(p), kinds[verdict(p)]));
     if (disagree(p)) row.append(chip("strategies disagree"));
     if (p.clusters.length === 0) row.append(chip("no answer", "bad"));
     if (p.unknown) row.append(chip(p.unknown + " not comparable"));
@@ -163,7 +133,7 @@
     return element("div", { class: "scroll" }, table);
   }
 
-  function candidate(p, [sample, cluster, score, model, text]) {
+  function candidate(p, [sample, cluster, score, model, text, isChecked]) {
     const answer = cluster === null
       ? element("span", { class: "soft" }, "no answer") : element("span", { class: "answer" }, rich(p.clusters[cluster][0]));
     const node = element("details", { class: "candidate" }, element("summary", {},
@@ -177,6 +147,7 @@
       node.append(text === null
         ? element("p", { class: "soft" }, "The page has no text of this sample: there is none, or it was left out to limit the size of the page.")
         : element("div", { class: "text" }, rich(text)));
+      if (text !== null && !isChecked) node.append(element("p", { class: "note" }, "Unmarked calculations of this solution were not checked."));
       const copies = text === null ? [] : [copyButton("Copy solution", plain(text))];
       if (cluster !== null) copies.unshift(copyButton("Copy answer", plain(p.clusters[cluster][0])));
       node.append(element("p", { class: "copies" }, ...copies));

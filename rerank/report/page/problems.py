@@ -9,17 +9,13 @@ from quorum.reranking.display.names import stem
 from quorum.reranking.graded import is_correct, strategy_names, winners
 from quorum.reranking.grading.grade import GradedProblem, has_scores
 from quorum.reranking.learned.cross_validation import HeldOutChoice
-from quorum.reranking.report.page.formulas import Formulas, Marked, marked_segments
-from quorum.reranking.report.page.marks import marks_of
+from quorum.reranking.report.page.formulas import Formulas, marked_segments
+from quorum.reranking.report.page.marks import Marks, marks_of
 from quorum.reranking.report.training.mismatches import ListedMismatch
 from quorum.reranking.strategies import STRATEGIES
 from quorum.types import Candidate
 
 MAX_SAMPLES = 64  # listed per problem; its answers and votes count all samples
-MAX_TYPESET_CHARS = 4_000_000  # of solutions with formulas and marked calculations, which take seconds per million
-LONG = 6_000  # characters of a solution, above which only its end is typeset, and only for the most frequent answers
-TYPESET_END = 800
-NUM_TYPESET_ANSWERS = 2
 MAX_LISTED_SAMPLES = 200_000  # on the page, about 25 bytes each plus their texts
 
 
@@ -45,28 +41,26 @@ def page_data(
 
     Returns:
         strategies and their labels, in the same order; models: names; problems: an iterator, see `_problem`, with the
-        other run's entry in `other`; formulas: [LaTeX, MathML tree], which texts refer to by index, complete after the
+        other run's entry in `other`; formulas: [LaTeX, delimiter], which texts refer to by index, complete after the
         last problem.
     """
     formulas = Formulas()
     strategies = strategy_names([*problems, *others])
     runs = [run for run in (problems, others) if run]
-    # Questions and answers come first, so that the limit on formulas only affects solutions
     entries = [
         [_problem(p, winners(p, strategies, k=k, top_n=top_n, seed=seed), formulas) for p in run] for run in runs
     ]
     names = dict.fromkeys(c.model for run in runs for p in run for c in _listed(p) if c.model is not None)
     models = {name: number for number, name in enumerate(names)}
-
-    max_chars = MAX_TYPESET_CHARS // max(1, len(problems) + len(others))
+    marks = [iter(marks_of([(p, c) for p in run for c in _listed(p)])) for run in runs]
 
     def complete() -> Iterator[dict[str, Any]]:
         for i, problem in enumerate(problems):
-            entry = entries[0][i] | {"samples": _samples(problem, formulas, models, max_chars)}
+            entry = entries[0][i] | {"samples": _samples(problem, formulas, models, marks[0])}
             if choices and problem.problem.id in choices:
                 entry["reranker"] = _choice(problem, choices[problem.problem.id])
             if others:
-                entry["other"] = entries[1][i] | {"samples": _samples(others[i], formulas, models, max_chars)}
+                entry["other"] = entries[1][i] | {"samples": _samples(others[i], formulas, models, marks[1])}
             yield entry
 
     return {
@@ -75,7 +69,7 @@ def page_data(
         "labels": [stem(name, STRATEGIES[name].parameter_value(k=k, top_n=top_n)) for name in strategies],
         "models": list(models),
         "problems": complete(),
-        "mismatches": (_mismatch(each, formulas, MAX_TYPESET_CHARS // len(mismatches)) for each in mismatches),
+        "mismatches": (_mismatch(each, formulas) for each in mismatches),
         "formulas": formulas.entries,
     }
 
@@ -106,8 +100,8 @@ def _problem(problem: GradedProblem, chosen: Iterable[Candidate | None], formula
     }
 
 
-def _mismatch(listed: ListedMismatch, formulas: Formulas, max_chars: int) -> dict[str, Any]:
-    """A sample whose grade and reward disagree. Its solution is typeset if it has at most `max_chars`."""
+def _mismatch(listed: ListedMismatch, formulas: Formulas) -> dict[str, Any]:
+    """A sample whose grade and reward disagree."""
     sample = listed.mismatch.sample
     return {
         "step": listed.mismatch.step,
@@ -115,7 +109,7 @@ def _mismatch(listed: ListedMismatch, formulas: Formulas, max_chars: int) -> dic
         "right": sample.is_correct,
         "rewards": listed.rewards,
         "text": formulas.segments(listed.problem),
-        "solution": formulas.segments(listed.solution) if len(listed.solution) <= max_chars else [listed.solution],
+        "solution": formulas.segments(listed.solution),
         "answer": sample.answer,
         "expected": sample.expected_answer,
     }
@@ -125,20 +119,26 @@ def _listed(problem: GradedProblem) -> Sequence[Candidate]:
     return problem.candidates[:MAX_SAMPLES]
 
 
-def _samples(problem: GradedProblem, formulas: Formulas, models: Mapping[str, int], max_chars: int) -> list[list[Any]]:
-    """The first candidates as [sample, cluster or null, score, model, text or null if it was not kept]."""
+def _samples(
+    problem: GradedProblem, formulas: Formulas, models: Mapping[str, int], marks: Iterator[Marks]
+) -> list[list[Any]]:
+    """The first candidates as [sample, cluster or null, score, model, text or null if it was not kept, 1 if checked].
+
+    Args:
+        marks: yields those of the candidates.
+    """
     clusters = _by_votes(problem.clusters)
     place = {candidate.sample: i for i, cluster in enumerate(clusters) for candidate in cluster.candidates}
-    starts = _typeset_from(problem, clusters, max_chars)
     return [
         [
             c.sample,
             place.get(c.sample),
             None if c.score is None else round(c.score, 6),
             None if c.model is None else models[c.model],
-            _text(problem, c, formulas, starts.get(c.sample)),
+            marked_segments(c.generation, formulas, marks=own.spans) if c.generation else None,
+            int(own.is_complete),
         ]
-        for c in _listed(problem)
+        for c, own in zip(_listed(problem), marks, strict=False)
     ]
 
 
@@ -147,32 +147,6 @@ def _choice(problem: GradedProblem, choice: HeldOutChoice) -> list[Any]:
     clusters = _by_votes(problem.clusters)
     number = next(i for i, cluster in enumerate(clusters) if any(c.sample == member for c in cluster.candidates))
     return [number, choice.explanation]
-
-
-def _typeset_from(problem: GradedProblem, clusters: Sequence[Cluster], max_chars: int) -> dict[int, int]:
-    """Where typesetting starts in the solutions that get it, by sample. One solution of each answer comes first."""
-    ranks = {cluster.first_sample: rank for rank, cluster in enumerate(clusters)}
-    lengths = dict(zip((c.sample for c in problem.candidates), problem.num_chars, strict=False))
-    starts = {}
-    for candidate in sorted(_listed(problem), key=lambda c: ranks.get(c.sample, len(ranks))):
-        text, start = candidate.generation, 0
-        if max(lengths.get(candidate.sample, 0), len(text)) > LONG and len(text) > TYPESET_END:
-            if ranks.get(candidate.sample, NUM_TYPESET_ANSWERS) >= NUM_TYPESET_ANSWERS:
-                continue
-            start = max(text.find("\n\n", -TYPESET_END), len(text) - TYPESET_END)
-        if max_chars >= 0:
-            starts[candidate.sample] = start
-            max_chars -= len(text) - start
-    return starts
-
-
-def _text(problem: GradedProblem, candidate: Candidate, formulas: Formulas, start: int | None) -> Marked | None:
-    generation, excerpt = candidate.generation, (problem.excerpts or {}).get(candidate.sample)
-    if start is None or not generation:
-        return [generation] if generation else None
-    text = generation[start:]
-    marks = marks_of(text, problem.problem.text, excerpt)
-    return [*filter(None, [generation[:start]]), *marked_segments(text, formulas, marks=marks)]
 
 
 def _by_votes(clusters: Sequence[Cluster]) -> list[Cluster]:
