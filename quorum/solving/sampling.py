@@ -50,7 +50,7 @@ class Sampling:
         read: Callable[[Completion], Candidate],
         drawn_before: Mapping[int, Completion],
     ) -> None:
-        self._drawn_before = dict(drawn_before)
+        self._drawn_before = drawn_before
         self._sampler, self._request, self._params, self._read = sampler, request, params, read
         self.completions: dict[int, Completion] = {}
         self.candidates: dict[int, Candidate] = {}
@@ -62,11 +62,10 @@ class Sampling:
         for completion in self._draw(samples):
             yield self._keep(completion)
 
-    def first_replies(self, chat: ChatVote) -> None:
-        """Draw the replies that decide whether a chat has a vote. They count once they are asked for again."""
+    def first_replies(self, chat: ChatVote) -> Iterator[Event]:
+        """Draw the replies that decide whether a chat has a vote."""
         for completion in self._draw(range(NUM_FIRST_REPLIES)):
-            self._drawn_before[completion.sample] = completion
-            self._read(completion)
+            yield self._keep(completion)
             chat.hear(completion)
 
     def later_round(
@@ -174,8 +173,9 @@ class Sampling:
         return reason if reason == "budget" or any(c.finish_reason != "error" for c in counted) else None
 
     def _draw(self, samples: range, slots: Slots | None = None) -> Generator[Completion, None, None]:
-        yield from (self._drawn_before[i] for i in samples if i in self._drawn_before)
-        missing = tuple(i for i in samples if i not in self._drawn_before)
+        wanted = [i for i in samples if i not in self.completions]
+        yield from (self._drawn_before[i] for i in wanted if i in self._drawn_before)
+        missing = tuple(i for i in wanted if i not in self._drawn_before)
         if missing and self.error is None:
             seeds = tuple(self._request.seeds[i] for i in missing)
             yield from self._arriving([replace(self._request, seeds=seeds, samples=missing, slots=slots)])

@@ -213,6 +213,7 @@ class ProblemSolver:
 
         # 1. Sample solutions, and read the answer of each.
         yield from self._sample(run, can_cancel=self._can_cancel and not drawn_before)
+        run.generate_s = perf_counter() - run.start_s - run.scorer.took_s
 
         # 2. Cluster equivalent answers.
         samples = self._cluster(run)
@@ -262,18 +263,18 @@ class ProblemSolver:
         return _Run(problem, order, sampling, scorer, readings, chat_vote, vote, notes, start_s)
 
     def _sample(self, run: _Run, *, can_cancel: bool) -> Iterator[Event]:
-        """Draw all samples and any later rounds, or only as many as the stopping rule needs."""
+        """Draw all samples and any later rounds, or only as many as a chat or the stopping rule needs."""
         undecided = None
         if run.chat_vote and run.chat_vote.has_vote is None and self._options.num_samples > NUM_FIRST_REPLIES:
             undecided = run.chat_vote
-            # Other engines than servers refill their slots without waiting for us.
+            # Only a server waits for us before it refills a slot.
             can_cancel = can_cancel and self._writer.draws_in_tasks
             if run.vote is None or not can_cancel:
-                run.sampling.first_replies(undecided)
-
+                yield from run.sampling.first_replies(undecided)
         if not run.has_vote:
-            yield from run.sampling.all_at_once(range(NUM_FIRST_REPLIES))
-        elif run.vote is None:
+            return
+
+        if run.vote is None:
             yield from run.sampling.all_at_once(range(self._options.num_samples))
             yield from self._later_rounds(run.problem, run.sampling, run.scorer)
         elif can_cancel:
@@ -282,7 +283,6 @@ class ProblemSolver:
             yield from run.sampling.in_slots(run.vote, slots, undecided)
         else:
             yield from run.sampling.in_batches(run.vote)
-        run.generate_s = perf_counter() - run.start_s - run.scorer.took_s
 
     def _cluster(self, run: _Run) -> CandidateSet:
         """Raises QuorumError if every sample has failed."""

@@ -238,7 +238,7 @@ def test_an_image_is_refused_before_it_reaches_the_model_server(client, replies,
 
 def test_a_stream_shows_progress_before_any_sample_ends(client, replies, model):
     replies({"hangs": True})
-    with client.chat.completions.create(model="quorum", messages=user(), stream=True) as stream:
+    with client.chat.completions.create(model="quorum", messages=user("What is 2 + 3?"), stream=True) as stream:
         assert next(stream).choices[0].delta.reasoning_content == f"Drawing {N} samples.\n"
         wait_until(lambda: model.num_hanging == N)
     wait_until(lambda: model.num_hanging == 0)
