@@ -8,7 +8,7 @@ from typing import Literal
 from quorum.reranking.display.markup import code
 from quorum.reranking.display.numbers import counted
 from quorum.reranking.grading.grade import Graded, GradedProblem
-from quorum.reranking.grading.score_columns import SCORE_NAME, ScoreColumns
+from quorum.reranking.grading.score_columns import SCORE_NAME, ScoreColumns, advice_on_score
 from quorum.samples.detection.evidence import MIN_AGREEMENT, MIN_KAPPA, differ
 from quorum.samples.detection.plain_tables import CONFIRMED, DISAGREEMENT
 from quorum.samples.rows import ReadCounts, ReadOptions, Row
@@ -226,8 +226,7 @@ def score_advice(summary: InputSummary) -> str | None:
     """Suggest `--score` for a column of numbers that is named like a score."""
     if not summary.score_arguments:
         return None
-    name, options = code(summary.score_arguments[1]), code(shlex.join(summary.score_arguments), 1_000)
-    return f"No column was read as scores. If {name} holds a verifier's scores, add {options}."
+    return advice_on_score(summary.score_arguments)
 
 
 def own_grade_notes(graded: Graded) -> list[str]:

@@ -99,9 +99,6 @@ class LiveClusters:
         self._clusters.append({form})
         return len(self._clusters) - 1
 
-    def clear(self) -> None:
-        self._clusters.clear()
-
 
 def group(answers: Sequence[str | None], *, expected: str | None = None, policy: Policy = Policy()) -> Grouping:
     """Cluster the answers to one problem and find the cluster that equals the expected answer."""
