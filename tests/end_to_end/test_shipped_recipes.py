@@ -13,7 +13,6 @@ import pytest
 import yaml
 
 from quorum.cli import main
-from quorum.models.model_folder import ModelCard
 from quorum.problems.arith import arith_problems
 from tests.graded_samples import write_samples
 from tests.tiny_models import save_tiny_model
@@ -41,8 +40,7 @@ def cache(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("cache")
     for name, number in SETS.items():
         write_problems(folder / "quorum" / "problems" / f"{name}.jsonl", number)
-    card = ModelCard(kind="generator")
-    save_tiny_model(folder / "shallow", card=card, num_hidden_layers=1, max_position_embeddings=4096)
+    save_tiny_model(folder / "shallow", num_hidden_layers=1, max_position_embeddings=4096)
     return folder
 
 
