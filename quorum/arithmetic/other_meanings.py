@@ -12,14 +12,16 @@ from quorum.arithmetic.other_values import with_one_change, with_other_brackets
 from quorum.arithmetic.slips import has_wrong_digit, is_close, is_slip, loses_place
 from quorum.arithmetic.steps import Claim, Step
 from quorum.arithmetic.unwritten import skips_step, with_exact_factor
-from quorum.arithmetic.wording import asks_decimals, asks_nearest
+from quorum.arithmetic.wording import asks_decimals, asks_nearest, rounding_steps
 from quorum.arithmetic.work import spend
 
 REACH = 120  # characters around an equation that can change its meaning
 UNIT_FACTORS = 1.609344, 1.8, 2.2, 2.20462, 2.54, 3.28084, 3.6, 4.184, 7, 8, 12, 16, 24, 52, 60, 365, 1024, 3600
 
 _OTHER_SYSTEM = re.compile(
-    r"[^a-z](?:[pb]?mod(?:ulo|ular)?\b|equiv\b|base[- ]\$?(?:\d|two|eight)|(?:binary|octal|hexadecimal|xor)\b"
+    r"[^a-z](?:[pb]?mod(?:ulo|ular)?\b|equiv\b|base[- ]\$?(?:\d|two|eight)"
+    r"|base[- ](?:three|four|five|six|seven|nine|eleven|twelve|sixteen|twenty|sixty)\b(?! (?:[ckm]?m|met|inch|f[eo]*t))"
+    r"|(?:binary|octal|hexadecimal|hex(?! (?:bolt|nut|key|tile|screw|wrench))|ternary|duodecimal|radix|xor)\b"
     r"|(?:units?|ones|last) digit|operat(?:ion|or)\b.{0,40}\bdefined|define.{0,40}(?:\boperat|[a-z] ?\* ?[a-z]\b))"
 )
 _TESTED = re.compile(r"\b(?:whether|(?:check|see|test|verify) if|suppose|claims?|wrote|mistakenly)\b")
@@ -134,6 +136,18 @@ def _is_rounded_on_purpose(suspect: Suspect) -> bool:
     return bool(_IN_STEPS.match(words) or (_UP_OR_DOWN.match(words) and not rounds_later))
 
 
+def _is_in_asked_steps(suspect: Suspect) -> bool:
+    """Whether each result is its value, rounded to a step that the question names."""
+    sizes = rounding_steps(suspect.problem)
+    return bool(suspect.steps) and all(
+        any(
+            not step.result.value % size and abs(step.result.value - step.value) <= size * reach
+            for size, reach in sizes
+        )
+        for step in suspect.steps
+    )
+
+
 def _is_exact_sum(suspect: Suspect, step: Step) -> bool:
     """Of round numbers, with an equals sign. Nobody needs to round such a sum."""
     if suspect.equation.is_approximate or any(one.name not in ("plus", "minus") for one in operations(step.expression)):
@@ -207,6 +221,7 @@ MEANINGS = {
     "numbers in remarks": Meaning("17 (times 3) + 412 = 463", _has_numbers_in_remarks),
     "round figure": Meaning("347 * 286 = 99,000", lambda s: any(_is_round_figure(s, x) for x in s.steps)),
     "rounded on purpose": Meaning("17 * 23 = 395, rounded up", _is_rounded_on_purpose),
+    "asked step": Meaning("Round to the nearest nickel.|3 * 4.36 = 13.10", _is_in_asked_steps),
     "time": Meaning("945 + 230 = 1215", _of_step(_counts_time)),
     "accounting": Meaning("940 + (31) + (21) = 888", lambda s: _ACCOUNTING.search(s.written)),
     "dash or share": Meaning("3/5 of the hats * 2 = 1.3", lambda s: _DASH_OR_SHARE.match(s.written)),

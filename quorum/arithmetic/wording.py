@@ -1,6 +1,7 @@
 """What words say about the numbers: how they are to be rounded, and whether a conclusion rests on them."""
 
 import re
+from decimal import Decimal
 from functools import lru_cache
 
 _ASKS_ROUNDING = re.compile(
@@ -10,6 +11,18 @@ _ASKS_ROUNDING = re.compile(
 _ASKS_DECIMALS = re.compile(
     r"(?:nearest|to the) (?:cent|penny|tenth|hundredth)\b|(?:\d|one|two|three|four) ?(?:dp\b|decimal)"
     r"|\b(?:al c[eé]ntimo|au centime|auf den Cent|pro centavo)\b",
+    re.IGNORECASE,
+)
+_STEP_SIZES = {
+    "nickel": "0.05", "dime": "0.1", "quarter": "0.25", "half": "0.5", "eighth": "1/8", "sixteenth": "1/16",
+    "even": "2", "five": "5", "ten": "10", "dozen": "12", "fifteen": "15", "twenty": "20", "twenty-five": "25",
+    "fifty": "50", "hundred": "100", "thousand": "1000",
+}  # fmt: skip
+_STEP = re.compile(
+    r"\b(?:nearest|closest|round\w* (?:\w+ ){1,3}next|round\w* (?:\w+ ){0,5}(?:to|in)) (?:an? |the )?"
+    r"(?:(?:multiple|step|increment)s? of )?\\?[$€£]?"
+    rf"(?P<size>\d[\d,]{{0,9}}(?:\.\d{{1,6}}|/[1-9]\d?)?|{'|'.join(sorted(_STEP_SIZES, reverse=True))})"
+    r"(?!\d|(?<=[a-z])[a-z]| ?(?:dp|decimal|sig|place|digit))(?P<cents>[ -]?(?:cents?|pence|p|c)\b|¢)?",
     re.IGNORECASE,
 )
 _DIRECTED = re.compile(
@@ -47,6 +60,20 @@ _ASKS_DIFFERENCE = re.compile(r"\bhow (?:much|many) (?:more|less|fewer)\b|\bdiff
 def asks_nearest(problem: str) -> bool:
     """Whether a question wants its answer rounded to the nearest value, whatever the solution says on the way."""
     return bool(_ASKS_ROUNDING.search(problem) or asks_decimals(problem)) and not is_directed(problem)
+
+
+@lru_cache(maxsize=64)
+def rounding_steps(problem: str) -> list[tuple[Decimal, Decimal]]:
+    """The steps to which a question rounds, such as a nickel, each with the share of it that rounding may change."""
+    steps = []
+    for found in _STEP.finditer(problem):
+        name = found["size"].lower().replace(",", "")
+        top, _, bottom = _STEP_SIZES.get(name, name).partition("/")
+        size = Decimal(top) / Decimal(bottom or 1)
+        is_directed_step = re.search(r"\b(?:next|up|down)\b", found[0]) or is_directed(problem)
+        sizes = (size, size / 100) if found["cents"] else (size,)
+        steps += [(one, Decimal(1 if is_directed_step else "0.5")) for one in sizes if one and one != 1]
+    return steps
 
 
 def asks_decimals(problem: str) -> bool:
