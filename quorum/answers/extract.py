@@ -1,9 +1,11 @@
 """The final answer of one text: of a solution, or of a reference that may be a whole solution."""
 
 import re
+from collections.abc import Sequence
 from functools import lru_cache
 
-from quorum.answers.comparing.equivalence import is_correct
+from quorum.answers.comparing.copies import is_uncalculated
+from quorum.answers.comparing.equivalence import cluster, is_correct
 from quorum.answers.finding.boxes import ANSWER_TAG, find_boxes
 from quorum.answers.finding.calculations import miscalculates
 from quorum.answers.finding.thinking import final_marker, opens_thinking, split_thinking, without_thinking
@@ -15,6 +17,7 @@ __all__ = [
     "extract_answer",
     "final_marker",
     "find_boxes",
+    "joined_reference",
     "opens_thinking",
     "reads_like_solution",
     "reference_answer",
@@ -25,6 +28,7 @@ __all__ = [
 
 _PROSE_WORD = re.compile(r"(?<![\\A-Za-z])[A-Za-z]{2,}")  # not a LaTeX command
 _SOLUTION_WORDS = 3  # at least
+_MAX_PART = 100  # characters of an answer in a list
 _MARKS = ("####", "\\boxed", "\\fbox", "\nA: ")
 _STATED = re.compile(r"(?:\b[Tt]he (?:final )?answer is\b|\bAnswer:)[^\n]{1,200}\s*\Z")
 _EXPLAINED = re.compile(
@@ -67,6 +71,14 @@ def reference_answer(text: str | None) -> str | None:
     return extract_answer(text) or text
 
 
+def joined_reference(parts: Sequence[object]) -> str:
+    """The text of a reference that is a list, which holds spellings of one answer or else its parts."""
+    texts = list(map(str, parts))
+    if len(set(texts)) == 1 or (max(map(len, texts)) <= _MAX_PART and not any(cluster(texts[:_MAX_PART]))):
+        return texts[0]
+    return ", ".join(texts) if isinstance(parts[0], str) else f"[{', '.join(texts)}]"
+
+
 def reads_like_solution(text: str) -> bool:
     """Whether a text explains its answer, like "It is 6.", and unlike `x + 1` or `2 hours 30 minutes`.
 
@@ -76,18 +88,36 @@ def reads_like_solution(text: str) -> bool:
     return num_words >= _SOLUTION_WORDS or (num_words > 0 and text.rstrip().endswith("."))
 
 
-def solves(text: str, *, problem: str, expected: str, policy: Policy = Policy()) -> bool:
+def solves(
+    text: str,
+    *,
+    problem: str,
+    expected: str,
+    policy: Policy = Policy(),
+    last_number: bool = True,
+    needs_result: bool = False,
+) -> bool:
     """Whether a solution ends in the expected answer, or is nothing but the expected answer.
 
     The second counts for answers in words, such as "all integers above 2", from which extraction takes a number.
+
+    Args:
+        last_number: if False, only an answer that the text marks counts.
+        needs_result: refuse a calculation or an unsolved equation for a plain number, whatever the problem says.
     """
     expected = expected if problem else as_in(expected, text)
-    answer = extract_answer(text, problem=problem or None)
-    if answer and is_correct(answer, problem=problem, expected=expected, policy=policy):
+
+    def is_right(answer: str) -> bool:
+        is_equal = is_correct(answer, problem=problem, expected=expected, policy=policy)
+        return is_equal and not (needs_result and is_uncalculated(answer, problem, expected))
+
+    answer = read_sample(text, problem=problem or None, last_number=last_number, policy=policy).answer
+    if answer and is_right(answer):
         return bool(problem) or not miscalculates(answer, text, expected)
     return (
-        asked_base(problem) is None
+        last_number
+        and asked_base(problem) is None
         and "\\boxed" not in text
         and len(text) <= 2 * len(expected) + 20
-        and is_correct(text, problem=problem, expected=expected, policy=policy)
+        and is_right(text)
     )

@@ -9,7 +9,7 @@ Exception
 
 import re
 from dataclasses import asdict, dataclass
-from typing import Literal
+from typing import Literal, get_args
 
 from quorum.errors import InputError
 
@@ -45,6 +45,9 @@ class Policy:
     tolerance: str | float | None = None
 
     def __post_init__(self) -> None:
+        for name, choices in _CHOICES.items():
+            if (value := getattr(self, name)) not in choices:
+                raise InputError(f"invalid {name} {value!r}. Choose one of: {', '.join(choices)}.")
         if self.tolerance is None:
             return
         if (found := _TOLERANCE.fullmatch(str(self.tolerance).strip())) is None:
@@ -58,6 +61,12 @@ class Policy:
         """
         omitted = (("unfinished_reasoning", "skip"), ("tolerance", None))
         return {name: value for name, value in asdict(self).items() if (name, value) not in omitted}
+
+
+_CHOICES = {
+    name: get_args(Policy.__annotations__[name])
+    for name in ("percent", "units", "list_order", "interval_or_tuple", "unfinished_reasoning")
+}
 
 
 class ParseError(Exception):

@@ -7,6 +7,7 @@ from typing import TypeVar
 from quorum.answers import Policy, is_correct
 from quorum.answers import cluster as cluster_answers
 from quorum.answers.extract import reference_answer, solves
+from quorum.errors import InputError
 from quorum.programs.solutions import is_program, read_answer
 
 CellT = TypeVar("CellT")
@@ -14,6 +15,7 @@ CellT = TypeVar("CellT")
 
 def extract(text: str | float | None, *, problem: str | None = None, last_number: bool = True) -> str | None:
     """The final answer of a solution, or the result of a program. None or NaN has none."""
+    _check_single("text", text)
     known = cell_text(text)
     return None if known is None else read_answer(known, problem=problem, last_number=last_number)
 
@@ -37,13 +39,30 @@ def grade(
         Also False if equivalence cannot be decided. `quorum.answers.grade` distinguishes the two: it returns a
         `Grade`, which is EQUAL, UNEQUAL or UNKNOWN.
     """
+    for name, value in (("candidate", candidate), ("expected", expected), ("problem", problem)):
+        _check_single(name, value)
     text, policy = cell_text(candidate), Policy(tolerance=cell_text(tolerance))
-    if text is None:
-        return False
-    question, reference = problem or "", _reference(str(expected))
+    return text is not None and is_solved(text, problem=cell_text(problem), expected=str(expected), policy=policy)
+
+
+def is_solved(
+    text: str, *, problem: str | None, expected: str, policy: Policy, last_number: bool = True, is_reward: bool = False
+) -> bool:
+    """`grade` for a program or words. A reward needs a result; see `solves`."""
+    question, reference = problem or "", _reference(expected)
     if is_program(text):
         return is_correct(read_answer(text, "programs"), problem=question, expected=reference, policy=policy)
-    return solves(text, problem=question, expected=reference, policy=policy)
+    return solves(
+        text, problem=question, expected=reference, policy=policy, last_number=last_number, needs_result=is_reward
+    )
+
+
+def _check_single(name: str, value: object) -> None:
+    if getattr(value, "ndim", 0):
+        raise InputError(
+            f"`{name}` takes one value, but got a whole {type(value).__name__}. Call the function for each row, or "
+            "pass the table to `quorum.report`."
+        )
 
 
 def cluster(answers: Iterable[str | float | None]) -> list[int | None]:

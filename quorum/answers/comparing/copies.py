@@ -7,13 +7,14 @@ from itertools import pairwise
 
 from quorum.answers.comparing.asked_forms import asked_forms, is_scientific, mentioned_forms
 from quorum.answers.comparing.keys import key_of, node_key, syntax_tree
-from quorum.answers.comparing.puzzles import stated_puzzle
+from quorum.answers.comparing.puzzles import graded_puzzle, stated_puzzle
 from quorum.answers.comparing.tolerance import is_within
 from quorum.answers.guard import guarded
 from quorum.answers.parsing import nodes
 from quorum.answers.parsing.cleaning import clean
 from quorum.answers.parsing.nodes import Node
 from quorum.answers.parsing.notations import with_number
+from quorum.answers.parsing.scales import scales_in
 from quorum.answers.parsing.shapes import Shape, shape_of
 from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
 
@@ -59,6 +60,8 @@ _ASKS_WORK = re.compile(
     r"\b(?:simpl|reduc|rationali|express|(?:re)?writ|convert|evaluat|decimal|nearest|round)|how much is\b",
     re.IGNORECASE,
 )
+_RATIONAL = re.compile(r"-?\d+(?:/\d+)?")
+_SCALE_WORD = re.compile(r"\b(?:dozen|hundred|thousand|[mb]illion|trillion)\b", re.IGNORECASE)
 _E_NOTATION = re.compile(r"(?<=\d)[eE]\+?(-?\d+)\Z")
 
 
@@ -93,6 +96,33 @@ def leaves_work_undone(answer: str, problem: str, finished: str) -> bool:
     if _may_be_given_measure(own, finished, problem):
         return False
     return any(_is_no_further(own, given, wanted, problem) for given in _formulas(problem).get(key, ()))
+
+
+@guarded(lambda _: False, "it is compared only by its value")
+def is_uncalculated(answer: str, problem: str, expected: str) -> bool:
+    """Whether an answer is a calculation or an unsolved equation, although a plain number is expected.
+
+    A fraction is a result, unless it stands for a whole number. So are `3 million`, scientific notation, an irrational
+    number for its rounded value, and the calculation that a puzzle asks for.
+    """
+    if _DECIMAL.fullmatch(answer) or not _RATIONAL.fullmatch(key := key_of(answer)) or graded_puzzle(problem, expected):
+        return False
+    own, wanted = _result(syntax_tree(answer), key), _result(syntax_tree(expected), key_of(expected))
+    if own is None or wanted is None or not _is_number(wanted) or _is_number(own):
+        return False
+    is_scaled = _SCALE_WORD.search(answer) or scales_in(answer) or _E_NOTATION.search(answer)
+    return not (is_scaled or is_scientific(shape_of(own)) or ("/" in key and _is_fraction(own)))
+
+
+def _is_fraction(node: Node) -> bool:
+    match nodes.ungroup(node):
+        case nodes.Negative(operand=inner) | nodes.Quantity(value=inner) | nodes.Degree(operand=inner):
+            return _is_fraction(inner)
+        case nodes.Binary("/", top, bottom) | nodes.Proportion(parts=(top, bottom)):
+            return all(_is_number(part) and "/" not in (_key(part) or "/") for part in (top, bottom))
+        case nodes.Binary("+", nodes.Number(), nodes.Binary("/", nodes.Number(p), nodes.Number(q))):
+            return bool(p < q)
+    return False
 
 
 def _lacks_form(answer: Shape, reference: Shape, problem: str, key: str) -> bool:

@@ -80,7 +80,7 @@ def test_hostile_completions_are_wrong() -> None:
 
 
 def test_threads_and_processes_give_the_same_rewards() -> None:
-    score = partial(compute_score, "math", ground_truth="4")
+    score = partial(compute_score, "math", ground_truth=r"\sqrt{16}")
     expected = [1.0, 0.0, 1.0] * 20
     with ThreadPoolExecutor(8) as threads, ProcessPoolExecutor(1) as processes:
         assert list(threads.map(score, HARD)) == expected
@@ -130,3 +130,69 @@ def test_an_empty_reference_gives_no_reward_and_a_warning(empty, caplog) -> None
     assert correct([r"\boxed{42}"], answer=[empty]) == [None]
     assert compute_score("math", "nan", empty) == 0.0
     assert caplog.text.count("no expected answer") == 1
+
+
+@pytest.mark.parametrize(
+    ("answer", "expected"),
+    [
+        ("2x+3=11", "4"),
+        ("4837*2916", "14104692"),
+        (r"4837 \times 1000", "4837000"),
+        (r"\gcd(84,36)", "12"),
+        ("x = 84/12", "7"),
+        ("2^{10}", "1024"),
+        (r"\sqrt{144}", "12"),
+        (r"\frac12 + \frac13", r"\frac56"),
+    ],
+)
+def test_a_calculation_earns_nothing_for_a_plain_number(answer: str, expected: str) -> None:
+    assert compute_score("x", rf"\boxed{{{answer}}}", expected) == 0.0
+    assert correct([answer], answer=[expected], prompts=["Work it out."]) == [0.0]
+
+
+@pytest.mark.parametrize(
+    ("answer", "expected"),
+    [
+        (r"\frac{1}{2}", "0.5"),
+        ("-6/8", "-0.75"),
+        (r"3\frac{1}{2}", "3.5"),
+        ("3:4", "0.75"),
+        ("x = 4", "4"),
+        ("2 + 3 = 5", "5"),
+        (r"\$3 \text{ million}", "3000000"),
+        (r"3 \times 10^8", "300000000"),
+        (r"45^\circ", "45"),
+        (r"12 \text{ cm}^2", "12"),
+        (r"25\%", "25"),
+        (r"2 \cdot 2^{9}", "2^{10}"),
+    ],
+)
+def test_a_result_earns_its_reward_in_any_spelling(answer: str, expected: str) -> None:
+    assert compute_score("x", rf"\boxed{{{answer}}}", expected) == 1.0
+
+
+def test_a_puzzle_and_an_exact_value_keep_their_reward() -> None:
+    assert compute_score("x", r"\boxed{44 + 19 + 35}", {"target": 98, "numbers": [44, 19, 35]}) == 1.0
+    assert compute_score("x", r"\boxed{\sqrt{2}}", "1.414", tolerance="1%") == 1.0
+
+
+def test_without_the_last_number_only_marked_answers_earn() -> None:
+    texts = ["blah blah 12", "12", r"\boxed{12}", "The answer is 12."]
+    assert correct(texts, answer=["12"] * 4, last_number=False) == [0, 0, 1, 1]
+    assert [compute_score("x", text, "12", last_number=False) for text in texts] == [0, 0, 1, 1]
+    assert asyncio.run(correct_answer(texts[0], "12", last_number=False)) == 0.0
+
+
+def test_an_option_of_quorum_is_used_or_refused() -> None:
+    assert compute_score("x", r"\boxed{50\%}", "0.5", percent="fraction") == 1.0
+    assert correct([r"\boxed{5}"] * 2, answer=["5 m"] * 2, units=["keep", "metres"]) == [0.0, 1.0]
+    assert correct([r"\boxed{5}"], answer=["B"], problem=["2 + 3? (A) 4 (B) 5 (C) 6"]) == [1.0]
+    for option in ({"judge": "model"}, {"percent": "fractions"}, {"last_number": "no"}):
+        with pytest.raises(InputError, match=next(iter(option))):
+            correct(["5"], answer=["5"], **option)
+
+
+def test_items_of_the_responses_api_and_lists_of_spellings() -> None:
+    message = {"role": "assistant", "content": [{"type": "output_text", "text": r"6 * 8 = \boxed{48}"}]}
+    assert correct([[message], [{"type": "reasoning"}, message], message], answer=["48"] * 3) == [1.0] * 3
+    assert correct(["The answer is 35%.", r"\boxed{2}"], answer=[["35", "35%"], ["2", "3"]]) == [1.0, 0.0]
