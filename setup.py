@@ -13,12 +13,7 @@ FOLDERS = {
     "quorum.recipes": "recipes",
     "quorum.reranking": "rerank",
     "quorum.server": "server",
-    "reasoning": "quorum/old_names/reasoning",
-    "rerank": "quorum/old_names/rerank",
 }
 
 found = {f"{package}.{name}" for package, folder in FOLDERS.items() for name in find_packages(folder)}
-setup(
-    package_dir=FOLDERS,
-    packages=sorted(name for name in {*FOLDERS, *found} if not name.startswith("quorum.old_names.")),
-)
+setup(package_dir=FOLDERS, packages=sorted({*FOLDERS, *found}))

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from quorum.api.choosing import rerank as rerank
     from quorum.api.planning import SamplePlan as SamplePlan
     from quorum.api.planning import plan as plan
+    from quorum.api.reports import ModelTable as ModelTable
     from quorum.api.reports import SampleComparison as SampleComparison
     from quorum.api.reports import SampleReport as SampleReport
     from quorum.api.reports import compare as compare
@@ -30,7 +31,7 @@ else:
         **dict.fromkeys(("cluster", "extract", "grade"), "quorum.api.answers"),
         **dict.fromkeys(("Reranked", "rerank"), "quorum.api.choosing"),
         **dict.fromkeys(("SamplePlan", "plan"), "quorum.api.planning"),
-        **dict.fromkeys(("SampleComparison", "SampleReport", "compare", "report"), "quorum.api.reports"),
+        **dict.fromkeys(("ModelTable", "SampleComparison", "SampleReport", "compare", "report"), "quorum.api.reports"),
         "train_reranker": "quorum.api.rerankers",
         **dict.fromkeys(("SolvedProblem", "Solver", "solve"), "quorum.api.solving"),
         "serve": "quorum.api.serving",

@@ -19,7 +19,6 @@ from types import FrameType, ModuleType
 from typing import Any, NoReturn
 
 from quorum.commands.help import arrange, subcommands
-from quorum.commands.released import RELEASED_OPTIONS
 from quorum.errors import MOST_COMPARED, InputError, NeedsOption, QuorumError, RowError, explanation, unknown
 from quorum.terminal import inert, inert_stdout
 
@@ -29,7 +28,7 @@ COMMANDS = {
     "solve": ("solve", "answer a question with many samples and a vote"),
     "report": ("report", "measure how much voting and reranking improve accuracy on your samples"),
     "rerank": ("rerank", "choose the best answer for each problem in your samples"),
-    "compare": ("compare", "compare two sets of samples on the same problems"),
+    "compare": ("compare", "compare models or runs on the same problems"),
     "plan": ("plan", "find the cheapest number of samples and strategy for an accuracy"),
     "sample": ("sample", "sample solutions of many problems from a model"),
     "score": ("score", "score samples with an evaluator"),
@@ -169,15 +168,6 @@ class _Parser(argparse.ArgumentParser):
     def error(self, message: str) -> NoReturn:
         end = "" if message.endswith("?") else "."
         self.exit(2, inert(f"{self.prog}: {message}{end} See `{self.prog} --help`.\n"))
-
-    def _get_option_tuples(self, option_string: str) -> Any:
-        """The options that an abbreviation may stand for. A newer option never makes a released one ambiguous."""
-        matches = super()._get_option_tuples(option_string)
-        for release in RELEASED_OPTIONS:
-            released = release.get(self.prog.removeprefix("quorum "), "").split()
-            if kept := [match for match in matches if match[1].removeprefix("--") in released]:
-                return kept
-        return matches
 
     def parse_known_args(self, args: Any = None, namespace: Any = None) -> tuple[argparse.Namespace, list[str]]:  # type: ignore[override]
         found, others = super().parse_known_args(args, namespace)

@@ -4,8 +4,3 @@ Start with `strategies.py`, which has the paper's six strategies. `candidates.py
 selector (`selector.py`) ranks the clusters, and `choose.py` joins the two. `batch/` does that for whole files, and
 `report/` measures how accurate each strategy is.
 """
-
-if __name__ == "rerank":  # imported by its old name, in the root of a clone
-    from quorum.old_names import redirect
-
-    redirect(__name__)

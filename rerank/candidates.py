@@ -32,14 +32,12 @@ class CandidateSet:
         candidates: sorted by sample index.
         labels: the index of each candidate's cluster in `clusters`; None for no answer.
         order: breaks ties.
-        order_by_id: for a problem of a file. Best-of-N breaks ties with it, as released scripts expect.
     """
 
     problem: str
     candidates: tuple[Candidate, ...]
     labels: tuple[int | None, ...]
     order: Order
-    order_by_id: Order | None = None
 
     @cached_property
     def clusters(self) -> tuple[Cluster, ...]:

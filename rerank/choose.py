@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
 
 from quorum.errors import InputError
 from quorum.models.base_evaluator import BaseEvaluator
@@ -18,9 +17,6 @@ from quorum.reranking.strategies import STRATEGIES, VOTE
 from quorum.reranking.strategy_selector import StrategySelector
 from quorum.types import Candidate
 
-if TYPE_CHECKING:
-    pass
-
 RECALCULATED = "The confidence is not calibrated, because samples were recalculated."
 SCORED_ALL = "The scoring rule saved no calls, because in a softmax any solution can outweigh all others."
 LATER_ROUND = "The confidence is not calibrated, because the samples of a later round are not independent."
@@ -35,7 +31,7 @@ class Choice:
         winner: the solution that ranks first, also if it is withheld. None if no candidate has an answer, or for
             `first` if the first sample has none.
         clusters: largest first.
-        confidence, confidence_kind: see `quorum.solving.result.Solution`.
+        confidence, confidence_kind: see `quorum.SolvedProblem`.
         reason: why the answer is not given; None if it is.
         fell_back: whether the majority vote chose because there were no scores.
         parameter, description: of the selector that chose.

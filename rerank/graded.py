@@ -13,7 +13,6 @@ from quorum.reranking.grading.grade import GradedProblem, has_scores
 from quorum.reranking.recalculation import recalculated
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, find_strategy
 from quorum.reranking.strategy_selector import StrategySelector
-from quorum.seeds import random_order
 from quorum.types import Candidate
 
 
@@ -21,8 +20,7 @@ def graded_set(problem: GradedProblem, *, seed: int, without: Collection[int] = 
     """The candidates of a problem in a file, without some samples."""
     kept = [candidate for candidate in problem.candidates if candidate.sample not in without]
     order = tie_order(seed, problem.problem.text, fallback=problem.problem.id)
-    samples = candidate_set(problem.problem.text, kept, [problem.label_of[c.sample] for c in kept], order=order)
-    return replace(samples, order_by_id=random_order(seed, problem.problem.id))
+    return candidate_set(problem.problem.text, kept, [problem.label_of[c.sample] for c in kept], order=order)
 
 
 def recalculated_problem(problem: GradedProblem, policy: Policy) -> GradedProblem:

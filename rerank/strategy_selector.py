@@ -177,11 +177,8 @@ class StrategySelector(Selector):
         return None
 
     def _winners(self, samples: CandidateSet) -> list[Candidate]:
-        order = samples.order_by_id if self.strategy.rank_by == "max" else None
         first = samples.candidates[0].sample
-        return choose(
-            self.name, samples.clusters, first_sample=first, order=order or samples.order, k=self.k, top_n=self.top_n
-        )
+        return choose(self.name, samples.clusters, first_sample=first, order=samples.order, k=self.k, top_n=self.top_n)
 
     def _missing_note(self, clusters: Sequence[Cluster]) -> str | None:
         if not num_missing(clusters) or not any(cluster.scores for cluster in clusters):

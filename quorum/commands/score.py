@@ -37,7 +37,7 @@ EXAMPLES = ("quorum score samples.jsonl --evaluator runs/evaluator/model -o scor
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("files", nargs="+", type=Path, metavar="FILE", help="sample files, folders, or - for stdin")
     parser.add_argument("-o", "--output", type=Path, required=True, metavar="FILE", help=OUTPUT_HELP)
-    parser.add_argument("--evaluator", "--model", required=True, metavar="MODEL", help=f"{MODEL_HELP}; {ASKING_HELP}")
+    parser.add_argument("--evaluator", required=True, metavar="MODEL", help=f"{MODEL_HELP}; {ASKING_HELP}")
     add_device_argument(parser)
     parser.add_argument(
         "--precision",

@@ -1,8 +1,6 @@
 """Exact expectations over all subsets of the samples of one problem.
 
-Shapes: N samples, C clusters.
-
-Shapes: N samples, K numbers of samples, Y quadrature nodes, X coefficients of a polynomial in x, F factors.
+Shapes: N samples, C clusters, K numbers of samples, Y quadrature nodes, X coefficients of a polynomial in x, F factors.
 """
 
 from collections.abc import Sequence
@@ -148,8 +146,8 @@ def _build_ballot(problem: GradedProblem) -> Ballot:
 MAX_EXACT_SAMPLES = 1024
 
 
-def maj1_at_k(cluster_sizes: Sequence[int], correct: int | None, k: int, *, num_unextracted: int = 0) -> float:
-    """Probability that the majority of k samples is right, over all subsets of k.
+def maj1_curve(cluster_sizes: Sequence[int], correct: int | None, *, num_unextracted: int = 0) -> FloatArray:
+    """Probability that the majority of k samples is right, over all subsets, for k = 1 to N; (N,), read-only.
 
     Ties are split evenly: with two clusters of two votes each, the value is 0.5. A subset without any answer
     counts as wrong.
@@ -157,19 +155,11 @@ def maj1_at_k(cluster_sizes: Sequence[int], correct: int | None, k: int, *, num_
     Args:
         cluster_sizes: candidates per cluster, >= 0.
         correct: index of the correct cluster; None if no cluster is.
-        k: samples in a subset, 1 to N.
         num_unextracted: samples without an answer, which take places in the subset but never vote.
 
     Raises:
         InputError: an argument out of range, or more than MAX_EXACT_SAMPLES samples.
     """
-    curve = maj1_curve(cluster_sizes, correct, num_unextracted=num_unextracted)
-    _check_k(k, len(curve))
-    return float(curve[k - 1])
-
-
-def maj1_curve(cluster_sizes: Sequence[int], correct: int | None, *, num_unextracted: int = 0) -> FloatArray:
-    """`maj1_at_k` for k = 1 to N at once; (N,), read-only."""
     sizes = [int(size) for size in cluster_sizes]
     if min([num_unextracted, *sizes]) < 0:
         raise InputError(f"cluster sizes must be at least 0; got {sizes}, and {num_unextracted} without an answer")
@@ -185,27 +175,18 @@ def maj1_curve(cluster_sizes: Sequence[int], correct: int | None, *, num_unextra
     return _maj1_curve(size, tuple(sorted(s for s in sizes if s)), num_samples)
 
 
-def rr_all_at_k(scores: Sequence[float | None], correct: Sequence[bool], k: int) -> float:
-    """Probability that the best-scored of k samples is right, over all subsets of k.
-
-    Args:
-        scores: in [0, 1]; None for a candidate without an answer or a score, which takes a place in the subset but
-            cannot win. Ties are split evenly.
-        correct: for each candidate.
-        k: samples in a subset, 1 to N.
-
-    Raises:
-        InputError: different lengths, k out of range, or a score that is NaN or outside [0, 1].
-    """
-    _check_k(k, len(scores))
-    return float(rr_all_curve(scores, correct, [k])[0])
-
-
 def rr_all_curve(scores: Sequence[float | None], correct: Sequence[bool], ks: Sequence[int]) -> FloatArray:
-    """`rr_all_at_k` for several k; (K,).
+    """Probability that the best-scored of k samples is right, over all subsets, for several k; (K,).
 
     The winner comes from a group of tied scores if the subset has one of the group and none above it. By symmetry,
     each member of the group is then equally likely.
+
+    Args:
+        scores: in [0, 1]; None for a candidate without an answer, which takes a place in the subset but cannot win.
+        correct: for each candidate.
+
+    Raises:
+        InputError: different lengths, or a score that is NaN or outside [0, 1].
     """
     if len(scores) != len(correct):
         raise InputError(f"`correct` must have one value per score ({len(scores)}); got {len(correct)}")
@@ -329,10 +310,3 @@ def _quadrature(degree: int) -> tuple[FloatArray, FloatArray]:
     """
     nodes, weights = np.polynomial.legendre.leggauss(min(degree // 2 + 1, ceil(3 * sqrt(degree))))
     return (nodes + 1) / 2, weights / 2
-
-
-def _check_k(k: int, num_samples: int) -> None:
-    if k < 1:
-        raise InputError(f"`k` must be at least 1; got {k}")
-    if k > num_samples:
-        raise InputError(f"`k` must be at most the number of samples ({num_samples}); got {k}.")

@@ -1,6 +1,7 @@
-"""Nothing that users can rely on disappears, and nothing is added by accident.
+"""Nothing that users can rely on is added or removed by accident.
 
-After adding a name on purpose, run `python -m tests.contract.test_surface`. It never removes a line.
+After a change on purpose, run `python -m tests.contract.test_surface`. Each line that it removes needs an upgrade step
+in the changelog.
 """
 
 import argparse
@@ -65,4 +66,7 @@ def test_the_public_surface_is_that_of_the_snapshot():
 
 
 if __name__ == "__main__":
-    SNAPSHOT.write_text("".join(f"{line}\n" for line in sorted({*surface(), *SNAPSHOT.read_text().splitlines()})))
+    lines = set(surface())
+    for line in sorted(set(SNAPSHOT.read_text().splitlines()) - lines):
+        print(f"removed: {line}")
+    SNAPSHOT.write_text("".join(f"{line}\n" for line in sorted(lines)))

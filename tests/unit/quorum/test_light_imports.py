@@ -17,7 +17,7 @@ HELP = "from quorum.cli import main\ntry: main({!r})\nexcept SystemExit: pass"
         ("import quorum", {"flint", "pydantic", *NUMERICS}),
         ("import quorum; quorum.grade('1/2', expected='0.5'), quorum.extract('7'), quorum.cluster(['1'])", NUMERICS),
         ("from quorum.rewards import compute_score; compute_score('', '7', '7')", NUMERICS),
-        ("import reasoning.answers, reasoning.programs", NUMERICS),
+        ("import quorum.answers, quorum.programs", NUMERICS),
         ("import quorum.runs.pool, quorum.models, quorum.samples, quorum.problems", NUMERICS),
         ("import quorum; quorum.rerank(['7', '7', '8'], scores=[0.1, 0.2, 0.9])", {"scipy", *MODELS}),
         (HELP.format(["--help"]), {"flint", "pydantic", *NUMERICS}),

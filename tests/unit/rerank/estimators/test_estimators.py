@@ -9,7 +9,7 @@ from quorum.errors import InputError
 from quorum.metrics import pass_at_k
 from quorum.reranking.estimators import monte_carlo
 from quorum.reranking.estimators.estimates import Estimate, estimate, estimate_parameters, sample_size_grid, top_k_share
-from quorum.reranking.estimators.exact import Ballot, maj1_at_k
+from quorum.reranking.estimators.exact import Ballot, maj1_curve
 from quorum.reranking.estimators.intervals import interval
 from quorum.reranking.estimators.subsets import Measure, Subsets, outcomes
 from quorum.reranking.grading.grade import GradedProblem
@@ -64,7 +64,7 @@ class TestExactOnes:
     def test_pass_and_maj1_are_the_formulas(self) -> None:
         estimates = estimate(self.problems)
         assert find(estimates, "pass", 2).values.tolist() == [pass_at_k(4, 2, 2)] * 2
-        expected = [maj1_at_k([2, 1], 0, 2, num_unextracted=1), maj1_at_k([1, 1, 2], 2, 2)]
+        expected = [maj1_curve([2, 1], 0, num_unextracted=1)[1], maj1_curve([1, 1, 2], 2)[1]]
         assert find(estimates, "maj1", 2).values.tolist() == expected
 
     def test_majk_equals_pass_if_k_covers_all_clusters(self) -> None:

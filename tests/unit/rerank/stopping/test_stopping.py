@@ -12,7 +12,7 @@ from quorum.reranking.report.stopping_table import stopping_blocks
 from quorum.reranking.stopping.replay import changed_bound, most_eager, replay, stopping_report
 from quorum.reranking.stopping.rules import beta_confidence, parse_rule
 from quorum.solving.events import SampleDrawn, Solved
-from quorum.solving.result import Solution
+from quorum.solving.result import SolvedProblem
 from quorum.solving.solver import ProblemSolver, ProblemSolverConfig
 from quorum.types import Candidate, Problem
 
@@ -154,7 +154,7 @@ class Evaluator:
         return [self.value] * len(solutions)
 
 
-def solved(source: Source, stop: str | None, judge: Evaluator | None = None, **more: object) -> Solution:
+def solved(source: Source, stop: str | None, judge: Evaluator | None = None, **more: object) -> SolvedProblem:
     options = ProblemSolverConfig(
         num_samples=len(source.answers),
         params=SamplingParams(temperature=0.8),
