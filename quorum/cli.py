@@ -18,7 +18,7 @@ from collections.abc import Iterator, Sequence
 from types import FrameType, ModuleType
 from typing import Any, NoReturn
 
-from quorum.commands.help import arrange, subcommands
+from quorum.commands.help import HELP_ALL, arrange, subcommands
 from quorum.errors import MOST_COMPARED, InputError, NeedsOption, QuorumError, RowError, explanation, unknown
 from quorum.terminal import inert, inert_stdout
 
@@ -203,7 +203,7 @@ def _dispatch(arguments: list[str]) -> int:
         )
         if name == command:
             module = add_command_arguments(subparser, name)
-            arrange(subparser, name)
+            arrange(subparser, name, shows_all=HELP_ALL in arguments)
             if hasattr(module, "EXAMPLES"):
                 examples = "\n  ".join(["examples:", *module.EXAMPLES])
                 subparser.epilog = f"{subparser.epilog}\n\n{examples}" if subparser.epilog else examples

@@ -98,7 +98,6 @@ def choose_answer(
         needs_reply: without a winner, name a `fallback`: the best-scored whole text. With `max_risk` there is none.
         needs_solution: if no sample has an answer, that text wins, without a confidence. For methods with rounds.
     """
-    selector = selector.for_problem(samples.problem)
     samples, scores, ranking, asked = _scored_and_ranked(selector, samples, scorer)
     fell_back = not ranking.answers and selector.needs.scores and bool(samples.clusters)
     if fell_back:

@@ -149,9 +149,8 @@ def _strategy(name: str, options: SelectorOptions, evaluator: BaseEvaluator | No
         if isinstance(evaluator, HasSelector):  # its scores include the votes, which would count twice
             raise cannot_score_alone(f"strategy {name}", evaluator)
         kind = ComparisonSelector
-    covers = next((calibration.covers for calibration in (options.calibrations or {}).values()), None)
     calibrations = options.calibrations if is_calibrated else None
-    return kind(strategy, options.k, options.top_n, calibrations, covers, is_default=options.strategy is None)
+    return kind(strategy, options.k, options.top_n, calibrations)
 
 
 def _check_stop(stop: "StopRule", selector: Selector) -> None:

@@ -13,8 +13,6 @@ from quorum.reranking.selector import Needs, RankedAnswer, Ranking, Selector
 from quorum.reranking.strategies import (
     DEFAULT_K,
     DEFAULT_TOP_N,
-    STRATEGIES,
-    VOTE,
     Strategy,
     choose,
     eligible,
@@ -22,7 +20,6 @@ from quorum.reranking.strategies import (
 )
 from quorum.types import Candidate
 
-NOT_COVERED = "The evaluator was not shown to help on questions of this kind, so the majority vote chose."
 SOFTMAX = "The scores are not probabilities, so a softmax within each problem turns them into weights."
 NEUTRAL = "Some samples have no score, so each of them counts with the mean score."
 TOO_FEW_SCORES = "Most samples with the most frequent answer have no score, so the majority vote chose."
@@ -36,14 +33,12 @@ class Calibration:
         num_samples, parameter: the number of samples, and the K or TopN, for which it holds.
         confidence: maps a cluster's share to the probability that it is correct.
         thresholds: for each accepted risk, the lowest confidence that keeps it; None if none does.
-        covers: whether a question is of the kind that it was measured on; None if that is not known.
     """
 
     num_samples: int
     parameter: int | None
     confidence: Callable[[float], float]
     thresholds: Mapping[float, float | None]
-    covers: Callable[[str], bool] | None = None
 
     def risk(self, confidence: float) -> float:
         """The smallest accepted risk at which an answer with this confidence is given."""
@@ -58,8 +53,6 @@ class StrategySelector(Selector):
     Attributes:
         k, top_n: see `quorum.reranking.strategies.choose`.
         calibrations: of the evaluator, by the name of the strategy.
-        covers: see `Calibration`; it also counts where a stopping rule leaves no calibration.
-        is_default: whether the user has left the strategy open.
         note: why the vote chooses although there is an evaluator.
         scoring: the name of the scoring rule.
     """
@@ -68,8 +61,6 @@ class StrategySelector(Selector):
     k: int = DEFAULT_K
     top_n: int = DEFAULT_TOP_N
     calibrations: Mapping[str, Calibration] | None = None
-    covers: Callable[[str], bool] | None = None
-    is_default: bool = False
     note: str | None = None
     scoring: str = ALL
 
@@ -97,14 +88,6 @@ class StrategySelector(Selector):
     @property
     def scores_last(self) -> bool:
         return self.scoring != ALL
-
-    def for_problem(self, problem: str) -> Selector:
-        """Where the evaluator was not shown to help, it has no calibration, and by default the vote chooses."""
-        if self.covers is None or self.covers(problem):
-            return self
-        if self.is_default:
-            return StrategySelector(STRATEGIES[VOTE], note=NOT_COVERED, scoring=self.scoring)
-        return replace(self, calibrations=None)
 
     def rank(self, samples: CandidateSet) -> Ranking:
         """The strategy's answer, then the others by their shares."""

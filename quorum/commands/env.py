@@ -109,7 +109,7 @@ def threads() -> str:
         return f"{os.environ['OMP_NUM_THREADS']} (OMP_NUM_THREADS)"
     import torch
 
-    from quorum.models.loading import SMALL, fastest_num_threads
+    from quorum.models.threads import SMALL, fastest_num_threads
 
     most = torch.get_num_threads()
     trial = f" ({most} possible; chosen by a quick trial)" if most > 1 else ""

@@ -2,7 +2,7 @@
 
 import argparse
 
-REFERENCE = "docs/commands.md"  # describes every option
+HELP_ALL = "--help-all"
 
 # The options that a command shows, and what its others are for. A command that is not listed has few, and shows all.
 COMMON = {
@@ -15,7 +15,7 @@ COMMON = {
         "prompts, sampling, methods, strategies and API keys",
     ),
     "sample": (
-        "--generator --n --output --limit --temperature --max-tokens --workers --overwrite",
+        "--generator --n --greedy --output --limit --temperature --max-tokens --overwrite",
         "prompts, sampling, methods and large jobs",
     ),
     "score": ("--evaluator --output --limit --workers --overwrite", "reading files, devices and large jobs"),
@@ -24,10 +24,10 @@ COMMON = {
         "strategies, reading files and grading",
     ),
     "report": (
-        "--output --json --field --references --tolerance --score --score-transform --limit",
+        "--output --json --strategy --k --field --references --score --limit",
         "reading files, grading and strategies",
     ),
-    "compare": ("--output --json --n --strategy --intersection --field", "reading files, grading and strategies"),
+    "compare": ("--output --json --n --strategy --k --intersection --field", "reading files, grading and strategies"),
     "plan": ("--output --target --budget --price --json", "prices, speeds, plans to try, reading files and grading"),
     "grade": ("--output --field --references --tolerance --judge --tests", "reading files and grading"),
     "import": ("--output --from --field --score-transform --skip-bad-rows", "nested records and scores"),
@@ -38,11 +38,14 @@ COMMON = {
 }
 
 
-def arrange(parser: argparse.ArgumentParser, command: str) -> None:
+def arrange(parser: argparse.ArgumentParser, command: str, *, shows_all: bool = False) -> None:
     """Shorten the help of a command and of its subcommands. Every option works as before."""
     if subparsers := subcommands(parser):
         for name, subparser in subparsers.items():
-            arrange(subparser, f"{command} {name}")
+            arrange(subparser, f"{command} {name}", shows_all=shows_all)
+        return
+    parser.add_argument(HELP_ALL, action="help", help=argparse.SUPPRESS)
+    if shows_all:
         return
     options = [action for action in parser._actions if _is_documented_option(action)]
     parser._action_groups = [parser._positionals]
@@ -50,7 +53,7 @@ def arrange(parser: argparse.ArgumentParser, command: str) -> None:
         flags, topics = COMMON[command]
         shown = [parser._option_string_actions[flag] for flag in flags.split()]
         parser.add_argument_group("common options")._group_actions = shown
-        parser.epilog = f"{REFERENCE} has {len(options) - len(shown)} more options, for {topics}."
+        parser.epilog = f"{HELP_ALL} shows {len(options) - len(shown)} more options, for {topics}."
     else:
         parser.add_argument_group("options")._group_actions = options
     needed = [action for action in parser._actions if action.required or not action.option_strings]

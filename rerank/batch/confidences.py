@@ -24,7 +24,7 @@ from quorum.reranking.grading.grade import grade_rows
 from quorum.reranking.options import SelectorOptions, make_selector
 from quorum.reranking.selector import ConfidenceKind, HasSelector, RankedAnswer, Ranking, Selector, rank_by_confidence
 from quorum.reranking.strategies import BEST_OF_N, RERANKER, STRATEGIES, VOTE
-from quorum.reranking.strategy_selector import NOT_COVERED, Calibration, StrategySelector
+from quorum.reranking.strategy_selector import Calibration, StrategySelector
 from quorum.samples.rows import Row, as_candidate
 from quorum.types import Candidate
 
@@ -32,6 +32,8 @@ if TYPE_CHECKING:
     pass
 
 JUDGED_PROBLEMS, JUDGED_SAMPLES = 200, 4
+# Stored rows may say this of an evaluator that knew only some kinds of questions.
+NOT_COVERED = "The evaluator was not shown to help on questions of this kind, so the majority vote chose."
 STALE = (
     "The samples or their answers changed after they were scored, so their confidence is not calibrated. Score them "
     "again, and rerank them with the default grading options."
@@ -72,7 +74,7 @@ class RowScorer:
         else:
             scores = score_solutions(self.evaluator, rows[0].problem, [row.generation for row in rows])
             is_calibrated = len(rows) - (self._selector.num_samples or 0) in (0, 1)  # one may be greedy
-            if not is_calibrated and self._selector.for_problem(rows[0].problem).needs.scores:
+            if not is_calibrated and self._selector.needs.scores:
                 return [{"reward_model_score": score} for score in scores]
             scored = zip(rows, scores, strict=True)
             choice = self._choose([row.model_copy(update={"reward_model_score": score}) for row, score in scored])
@@ -103,7 +105,7 @@ def file_caveat(selector: Selector, rows: Iterable[Row]) -> str | None:
 
 
 def _choice_fields(rows: Sequence[Row], choice: Choice) -> list[dict[str, Any]]:
-    if not choice.confidence_kind.endswith("calibrated") and choice.caveat != NOT_COVERED:  # the scores tell a share
+    if not choice.confidence_kind.endswith("calibrated"):  # the scores tell a share
         return [{} for _ in rows]
     confidences = {c.sample: cluster.confidence for cluster in choice.clusters for c in cluster.candidates}
     caveat = {} if choice.caveat is None else {"confidence_caveat": choice.caveat}
