@@ -16,11 +16,10 @@ from pydantic import BaseModel, ConfigDict, Field, PositiveFloat, ValidationErro
 from quorum.errors import InputError
 from quorum.metrics import BoolArray
 from quorum.models.model_folder import ModelCard
-from quorum.samples.rank_scores import raw_reward, sigmoid, strict_sigmoid
+from quorum.samples.rank_scores import logit, raw_reward, sigmoid, strict_sigmoid
 from quorum.types import FloatArray
 
 Method = Literal["platt", "isotonic"]
-SMALLEST, LARGEST = math.ulp(0.0), math.nextafter(1.0, 0.0)  # scores with a finite logit
 
 
 class _Part(BaseModel):
@@ -133,14 +132,6 @@ def calibration_of(card: ModelCard | None, *, name: str) -> EvaluatorCalibration
         first = error.errors()[0]
         place = ".".join(map(str, ("calibration", *first["loc"])))
         raise InputError(f"{name}: invalid {place}: {first['msg']}. Run `quorum calibrate` again.") from error
-
-
-def logit(score: float) -> float:
-    """log(score / (1 - score)), limited to finite values; or the raw reward behind the score."""
-    if (reward := raw_reward(score)) is not None:
-        return reward
-    score = min(max(score, SMALLEST), LARGEST)
-    return math.log(score) - math.log1p(-score)
 
 
 SLOPES = (0.02, 50.0)  # of the logit; scores no better than chance would otherwise get a slope of 0 or less

@@ -16,7 +16,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from quorum.errors import InputError, QuorumError, Unavailable
-from quorum.evaluator.calibration import logit
 from quorum.evaluator.reward_models.formats import PLAIN, QWEN_PRM, RewardFormat, format_by_name
 from quorum.evaluator.reward_models.scale import (
     PRODUCTS,
@@ -33,7 +32,7 @@ from quorum.models.remote.connection import Connection
 from quorum.models.remote.errors import Disconnected, message
 from quorum.models.remote.event_loop import run, run_all
 from quorum.samples.fields.chat import bare_solution
-from quorum.samples.rank_scores import RankScore
+from quorum.samples.rank_scores import RankScore, logit
 from quorum.samples.rows import StepScore, reduced
 
 NUM_REQUESTS = 32  # at a time, for each server

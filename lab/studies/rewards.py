@@ -12,7 +12,6 @@ from pathlib import Path
 
 from lab.studies.public_data import data_file
 from lab.studies.public_data.verified import PRM_FILE, VERDICTS_FILE
-from quorum.evaluator.calibration import logit
 from quorum.reranking.display.numbers import percent
 from quorum.reranking.display.tables import Table
 from quorum.reranking.estimators.estimates import estimate
@@ -20,7 +19,7 @@ from quorum.reranking.grading.grade import grade_rows
 from quorum.reranking.report.gains import gain
 from quorum.reranking.strategies import DEFAULT_K, DEFAULT_STRATEGY, VOTE
 from quorum.samples import Row, read_rows
-from quorum.samples.rank_scores import product_score, reward_score, sigmoid
+from quorum.samples.rank_scores import logit, product_score, reward_score, sigmoid
 from quorum.types import FloatArray
 
 CHANGES = ((1, 0), (1, 10), (1, 40), (1, -30), (0.1, 0), (0.3, 0), (3, 0), (10, 0))  # (scale, shift)
