@@ -73,11 +73,11 @@ class SsftRun:
 def _prepare(recipe: SsftRecipe, folder: RunFolder, process: Process) -> SsftRun:
     section = recipe.validation
     validation = () if section is None else held_out_problems(section.path, limit=section.limit)
-    for source in recipe.data:
-        process.say(describe_source(source))
     tokenizer = _load_tokenizer(recipe, folder, process)
     context = context_length(model_config(recipe.model, tokenizer))
     held_out = [*map(HeldOut.read, recipe.disjoint_from), HeldOut.of("validation", ids_and_texts(validation))]
+    for source in recipe.data:
+        process.say(describe_source(source))
     solutions = learned_solutions(recipe)
     examples = read_examples(recipe.examples, held_out=held_out, solutions=solutions)
     prompt = replace(recipe.solution_prompt, examples=examples, solutions=solutions)

@@ -14,8 +14,9 @@ import yaml
 
 from quorum.cli import main
 from quorum.problems.arith import arith_problems
+from quorum.training.models import train_bpe
 from tests.graded_samples import write_samples
-from tests.tiny_models import save_tiny_model
+from tests.tiny_models import arith_texts, tiny_model
 
 RECIPES = {
     file.name.removesuffix(".yaml"): file.read_text()
@@ -40,7 +41,11 @@ def cache(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("cache")
     for name, number in SETS.items():
         write_problems(folder / "quorum" / "problems" / f"{name}.jsonl", number)
-    save_tiny_model(folder / "shallow", num_hidden_layers=1, max_position_embeddings=4096)
+    tokenizer = train_bpe(arith_texts(), 2048)  # about a token for each word, as in a real model
+    tokenizer.save_pretrained(folder / "shallow")
+    tiny_model("llama", tokenizer, num_hidden_layers=1, max_position_embeddings=4096).save_pretrained(
+        folder / "shallow"
+    )
     return folder
 
 
