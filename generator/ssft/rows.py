@@ -19,6 +19,7 @@ from quorum.programs.solutions import is_program
 from quorum.samples.fields.chat import is_conversation
 from quorum.samples.fields.parse import parse_object
 from quorum.samples.formats.sources import data_files, raw_records
+from quorum.training.problem_files import shown_path
 from quorum.types import Solutions
 
 
@@ -66,7 +67,7 @@ def read_training_rows(source: SourceSection, prompt: SolutionPrompt = TRAINED_P
 def describe_source(source: SourceSection) -> str:
     """One line that says which columns of a source's first row are learned."""
     row = next(read_training_rows(source), None)
-    return f"{source.path}: " + ("no rows" if row is None else f"learning {row.columns}")
+    return f"{shown_path(source.path)}: " + ("no rows" if row is None else f"learning {row.columns}")
 
 
 def _records(path: Path) -> Iterator[tuple[int, dict[str, Any]]]:

@@ -6,11 +6,17 @@ from pathlib import Path
 
 from quorum.errors import InputError
 from quorum.problems import ProblemRow, read_problems
+from quorum.problems.named import cache_folder
 from quorum.problems.sets import problem_columns
 from quorum.samples.fields.parse import parse_object
 from quorum.samples.formats.sources import raw_records
 
 _TITLES = {"problem": "problems", "expected_answer": "answers", "solution": "solutions", "program": "programs"}
+
+
+def shown_path(path: Path) -> str:
+    """A file's path, or for a slice in the cache, the name of its source."""
+    return path.name.rpartition("-")[0] if path.parent == cache_folder() / "slices" else str(path)
 
 
 def describe_columns(path: Path, *fields: str) -> str:
@@ -24,7 +30,7 @@ def describe_columns(path: Path, *fields: str) -> str:
     columns = {"solution": whole or "", "expected_answer": whole or "", **columns}
     taken = [field for field in ("problem", *fields) if columns.get(field) and getattr(first, field) is not None]
     listed = ", ".join(f"{_TITLES[field]} from `{columns[field]}`" for field in taken)
-    return f"{path}: {listed or 'problems as `quorum data` reads them'}"
+    return f"{shown_path(path)}: {listed or 'problems as `quorum data` reads them'}"
 
 
 def held_out_problems(path: Path, *, limit: int | None) -> tuple[ProblemRow, ...]:

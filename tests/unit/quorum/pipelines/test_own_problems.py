@@ -52,7 +52,7 @@ def test_a_sequence_runs_on_questions_and_answers_alone(capsys: pytest.CaptureFi
     assert main([*command, "--dry-run"]) == 0
     assert main(command) == 0
     said = capsys.readouterr().err
-    assert "problems from `Question`, answers from `Answer`" in said
+    assert "test: p.csv: problems from `Question`, answers from `Answer`" in said
     assert "Accuracy on validation problems: sequence " in said
     assert ", base model " in said
     assert not list(Path("out/stages").glob("generator-*"))
