@@ -56,7 +56,7 @@ def test_one_rank_that_fails_ends_the_others(how, kind, message):
 def test_each_worker_sees_only_its_own_gpus():
     with Pool(2, gpus=["4", "5", "6", "7"]) as pool:
         assert set(pool.map(own_gpus, range(4))) == {"4,5", "6,7"}
-        pool.discard(pool.free_worker())
+        pool.free_worker().stop()
         assert set(pool.map(own_gpus, range(4))) == {"4,5", "6,7"}
 
 
