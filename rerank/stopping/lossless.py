@@ -35,7 +35,7 @@ class Standing:
         first: the first place of its samples in the order that breaks ties.
         votes: number of samples in it.
         scored: (score, place) of the samples with a score.
-        pending: the samples whose score is not known yet, by index, each with its place.
+        pending: the samples whose score is missing or not known yet, by index, each with its place.
         coming: the first place of the samples that may still join it.
     """
 
@@ -96,6 +96,7 @@ class Tally:
         self.num_samples = 0
         self.next_sample = 0
         self.missing: list[int] = []
+        self.num_unscored = 0
 
     def add(self, sample: int, label: int | None, score: float | None, *, pending: bool = False) -> None:
         """Count a sample.
@@ -121,14 +122,17 @@ class Tally:
     def set_score(self, label: int, sample: int, score: float | None) -> None:
         """Set a pending score; None if the evaluator could not give one."""
         standing = self.standings[label]
-        place = standing.pending.pop(sample)
         if score is not None and not math.isnan(score):
-            standing.scored.append((score, place))
+            standing.scored.append((score, standing.pending.pop(sample)))
+        elif self.scored:
+            self.num_unscored += 1  # it stays unknown, since it counts as the mean of all scores
+        else:
+            del standing.pending[sample]
 
     @property
     def num_pending(self) -> int:
         """Number of samples whose score is still to come."""
-        return sum(len(standing.pending) for standing in self.standings.values())
+        return sum(len(standing.pending) for standing in self.standings.values()) - self.num_unscored
 
     def leader(self, strategy: Strategy, *, among: list[int] | None = None) -> int | None:
         """The cluster that ranks first by the samples and scores so far; None if there is none."""
@@ -174,6 +178,8 @@ def is_decided(tally: Tally, strategy: Strategy, *, remaining: int, k: int, top_
     leader = tally.leader(strategy, among=tally.largest()[:k] if strategy.among == "largest" else None)
     if leader is None:
         return False
+    if strategy.compares_single_scores and _may_lose_vote(tally, leader, remaining):
+        return False
     rivals = list(tally.rivals(leader, remaining))
     if strategy.among == "largest":
         if not _stays_among_largest(tally, leader, remaining, k):
@@ -182,6 +188,14 @@ def is_decided(tally: Tally, strategy: Strategy, *, remaining: int, k: int, top_
     lowest = tally.standings[leader].key(strategy)
     highest = [r.key(strategy, more=remaining, num_ones=tally.num_unknown(r, remaining)) for r in rivals]
     return lowest is not None and all(key is None or key < lowest for key in highest)
+
+
+def _may_lose_vote(tally: Tally, leader: int, remaining: int) -> bool:
+    """Whether a rival may become the largest cluster with most scores missing; see `missing_scores.py`."""
+    votes = tally.standings[leader].votes
+    return any(
+        rival.votes + remaining >= max(votes, 2 * len(rival.scored) + 1) for rival in tally.rivals(leader, remaining)
+    )
 
 
 def _stays_among_largest(tally: Tally, leader: int, remaining: int, k: int) -> bool:
@@ -217,12 +231,12 @@ def _is_decided_among_best(tally: Tally, strategy: Strategy, remaining: int, top
     for minus_score, place, label in known[:top_n]:
         best.add(place, label, -minus_score)
     leader = best.leader(strategy)
-    if leader is None:
+    if leader is None or _may_lose_vote(tally, leader, remaining):
         return False
-    for num_new in range(1, min(remaining + tally.num_pending, top_n) + 1):
+    for num_new in range(1, min(remaining + tally.num_pending + tally.num_unscored, top_n) + 1):
         totals: dict[int, float] = defaultdict(float)
         for minus_score, _, label in known[: top_n - num_new]:
-            totals[label] += strategy.vote(-minus_score)
+            totals[label] += strategy.weigh(-minus_score)
         lead = totals.pop(leader, 0.0) - max(totals.values(), default=0.0)
         if lead <= num_new + 10**-SUM_DECIMALS:  # sums that are equal when rounded tie
             return False

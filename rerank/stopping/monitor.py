@@ -8,6 +8,7 @@ from typing import Literal, Protocol
 import numpy as np
 
 from quorum.reranking.clusters import Order, by_index
+from quorum.reranking.missing_scores import RunningWeights
 from quorum.reranking.stopping.bets import BoolArray, IntArray
 from quorum.reranking.stopping.lossless import Tally, is_decided
 from quorum.reranking.stopping.race import DEFAULT_SLOTS, Race
@@ -62,6 +63,7 @@ class StoppingMonitor:
         self.strategy, self._budget, self._k, self._top_n = STRATEGIES[strategy], budget, k, top_n
         self._tally = Tally(scored=scored, order=order)
         self._rows: dict[int | None, int] = {None: 0}
+        self._weights = RunningWeights()
 
     @property
     def num_slots(self) -> int:
@@ -75,7 +77,13 @@ class StoppingMonitor:
         """Add a sample; see `Tally.add`. A failed sample counts as one without an answer."""
         self._tally.add(sample, label, score, pending=pending and self._tally.scored)
         row = self._rows.setdefault(label, len(self._rows))
-        self._criterion.add(np.array([row]), np.array([self.strategy.vote(score)]))
+        self._criterion.add(np.array([row]), np.array([self.weight(label, score, pending=pending)]))
+
+    def weight(self, label: int | None, score: float | None, *, pending: bool = False) -> float:
+        """What a sample adds to its cluster now; nothing while its score is still to come."""
+        if label is None or (pending and score is None and self.strategy.rank_by != "size"):
+            return 0.0
+        return self._weights.add(self.strategy.weigh(score))
 
     @property
     def reason(self) -> Reason | None:
@@ -131,13 +139,14 @@ class RaceMonitor(StoppingMonitor):
 
     def __init__(self, race: Race, slots: int, *, strategy: str, budget: int) -> None:
         self.race, self._slots, self.strategy, self._budget = race, slots, STRATEGIES[strategy], budget
+        self._weights = RunningWeights()
 
     @property
     def num_slots(self) -> int:
         return self._slots
 
     def add(self, sample: int, label: int | None, score: float | None, *, pending: bool = False) -> None:
-        self.race.add(label, self.strategy.vote(score), None if pending else score)
+        self.race.add(label, self.weight(label, score, pending=pending), None if pending else score)
 
     @property
     def reason(self) -> Reason | None:

@@ -7,7 +7,7 @@ Shapes: P problems, O orders.
 
 import hashlib
 import itertools
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
@@ -17,9 +17,10 @@ import numpy as np
 import numpy.typing as npt
 
 from quorum.errors import InputError
-from quorum.reranking.clusters import is_scored, only_ranked
+from quorum.reranking.clusters import build_clusters, is_scored, only_ranked
 from quorum.reranking.estimators.intervals import ConfidenceInterval, compare, exact_lower, interval
 from quorum.reranking.grading.grade import GradedProblem, has_scores
+from quorum.reranking.missing_scores import with_neutral_scores
 from quorum.reranking.scoring_rules import EXACT, replay_rule
 from quorum.reranking.stopping.monitor import Reason
 from quorum.reranking.stopping.rules import Lossless, StopRule, parse_rule, settling_strategies
@@ -130,7 +131,11 @@ def stops_of(orders: Sequence["OrderedSamples"], rules: Sequence[StopRule], stra
     if strategy not in settling_strategies():
         return [[order.stop(rule) for order in orders] for rule in rules]
     clusters, votes, can_lead = (np.array(values) for values in zip(*(order.votes for order in orders), strict=True))
-    return first_stops(rules, clusters, votes, can_lead)
+    stops = first_stops(rules, clusters, np.nan_to_num(votes), can_lead)
+    for i in np.flatnonzero((np.isnan(votes) & (clusters > 0)).any(axis=1)):  # only the monitor knows missing scores
+        for rule, own in zip(rules, stops, strict=True):
+            own[i] = orders[i].stop(rule)
+    return stops
 
 
 class OrderedSamples:
@@ -151,7 +156,7 @@ class OrderedSamples:
         clusters = [0 if own is None else numbers.setdefault(own, len(numbers) + 1) for own in self._labels]
         return (
             clusters,
-            [strategy.vote(candidate.score) for candidate in self._candidates],
+            [strategy.weigh(candidate.score) for candidate in self._candidates],
             [
                 own > 0 and (not strategy.needs_scores or is_scored(candidate))
                 for own, candidate in zip(clusters, self._candidates, strict=True)
@@ -194,15 +199,19 @@ class OrderedSamples:
 
     def _select(self, num_samples: int) -> int | None:
         """The cluster that the strategy selects from the first samples."""
-        selection = select(self._strategy, self._candidates[:num_samples], self._labels[:num_samples])
+        samples = self._candidates[:num_samples], self._labels[:num_samples]
+        selection = select(self._strategy, *samples)
+        if selection is None and find_strategy(self._strategy).needs_scores:
+            selection = select(VOTE, *samples)
         return None if selection is None else self._labels[selection.sample]
 
     def _is_outvoted(self, label: int | None) -> bool:
         """Whether another cluster has a larger total in the full budget."""
-        strategy, totals = find_strategy(self._strategy), defaultdict[int, float](float)
-        for candidate, own in zip(self._candidates, self._labels, strict=True):
-            if own is not None:
-                totals[own] += strategy.vote(candidate.score)
+        vote, clusters = find_strategy(self._strategy).weigh, build_clusters(self._candidates, self._labels)
+        totals = {
+            self._labels[cluster.first_sample]: sum(vote(candidate.score) for candidate in cluster.candidates)
+            for cluster in with_neutral_scores(clusters)
+        }
         return bool(totals) and (label is None or max(totals.values()) > totals[label] + 1e-9)
 
 

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from quorum.reranking.grading.grade import GradedProblem
+from quorum.reranking.missing_scores import FIRST_WEIGHT
 from quorum.reranking.stopping.bets import BoolArray, IntArray
 from quorum.reranking.stopping.race import AGREE, MIN_AGREEING, ROUNDING
 from quorum.reranking.stopping.replay import random_orders
@@ -84,7 +85,7 @@ class Games:
         """Run a race in each game. Returns the chance that its answer is right, with ties split evenly, and its cost.
 
         Args:
-            weights: for each problem, the weight of each candidate's vote; None for plain votes.
+            weights: for each problem, the weight of each candidate's vote, NaN without a score; None for plain votes.
             min_score: see `Race`.
             in_batches: all running samples end before any of them counts.
             budget: of the race, if it is above a game's. The race is then cut short when the game has no more samples.
@@ -95,6 +96,9 @@ class Games:
         arriving = np.arange(len(arrival_QN))[:, None], arrival_QN
         labels_QN, weights_QN = self._labels_QN[arriving].astype(np.int64), weights_QN[arriving]
         finished_N = np.arange(1, self.budget + 1)
+        is_missing_QN = np.isnan(weights_QN)
+        means_QN = _running_means(weights_QN, labels_QN >= 0) if is_missing_QN.any() else weights_QN
+        weights_QN = np.where(is_missing_QN, means_QN, weights_QN)
         if lead == AGREE:
             is_over_QN = _votes_of_leader(labels_QN, weights_QN) >= MIN_AGREEING
         else:
@@ -104,6 +108,7 @@ class Games:
         is_over_QN &= finished_N % (slots if in_batches else 1) == 0
         is_over_QN[:, -1] = True
         used_Q1 = is_over_QN.argmax(axis=1, keepdims=True) + 1
+        weights_QN = np.where(is_missing_QN, np.take_along_axis(means_QN, used_Q1 - 1, axis=1), weights_QN)
         right_Q = self._chance_right(np.where(finished_N <= used_Q1, labels_QN, -1), weights_QN)
         return right_Q.reshape(-1, self.num_orders), self._spending(arrival_QN.argsort(axis=1) < used_Q1, starts_QN)
 
@@ -162,6 +167,13 @@ class Games:
         firsts_Q = np.repeat(np.cumsum([0, *map(len, values[:-1])]), self.num_orders)
         ordered_QN: FloatArray = np.concatenate(values)[firsts_Q[:, None] + self.positions_QN]
         return ordered_QN
+
+
+def _running_means(weights_QN: FloatArray, has_answer_QN: BoolArray) -> FloatArray:
+    """What `RunningWeights` gives a missing score after each sample; (Q, N)."""
+    is_known_QN = has_answer_QN & ~np.isnan(weights_QN)
+    counts_QN, sums_QN = is_known_QN.cumsum(axis=1), np.where(is_known_QN, weights_QN, 0.0).cumsum(axis=1)
+    return np.where(counts_QN > 0, sums_QN / counts_QN.clip(min=1), FIRST_WEIGHT)
 
 
 def _leads(labels_QN: IntArray, weights_QN: FloatArray, counts_QN: BoolArray, *, needs_two: bool) -> FloatArray:
