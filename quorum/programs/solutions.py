@@ -6,14 +6,17 @@ end; a program that fails has none.
 
 import ast
 import re
+from typing import TYPE_CHECKING
 
 from quorum.answers import Reading, extract_answer, read_sample
 from quorum.answers.policy import Policy
 from quorum.programs.execution import execute, number_text, trace
 from quorum.programs.machine import Stopped
 from quorum.programs.source import is_blank, parse, split
-from quorum.samples.rows import Row
 from quorum.types import Solutions
+
+if TYPE_CHECKING:  # pydantic is slow to import, and the rewards need no rows
+    from quorum.samples.rows import Row
 
 LANGUAGE = "arithmetic"  # the `language` of rows with programs
 MAX_REMARK = 300  # characters of words around a program
@@ -155,7 +158,7 @@ def with_values(text: str) -> str:
     return "\n".join(lines)
 
 
-def with_language(row: Row) -> Row:
+def with_language(row: "Row") -> "Row":
     """A row that says `language` if it is a program. Files from before rows said so have programs without it.
 
     If the row's answer was read from the program's text, such as `t1`, the answer and its grade are left out, so that
@@ -168,7 +171,7 @@ def with_language(row: Row) -> Row:
         del fields["predicted_answer"]
         if row.expected_answer is not None:
             fields.pop("symbolic_correct", None)
-    return Row.model_validate(fields)
+    return row.model_validate(fields)
 
 
 def _parsed(step: str) -> list[ast.stmt] | None:

@@ -6,8 +6,7 @@ from dataclasses import asdict, replace
 from typing import Any
 
 from quorum.answers import as_asked
-from quorum.answers.comparing.keys import canonical
-from quorum.answers.policy import Policy
+from quorum.answers.comparing.equivalence import LiveClusters
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.models import SamplingParams
 from quorum.models.remote.errors import SERVER_FAILED
@@ -56,7 +55,7 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
     problem = Problem(id=fields["question"], text=fields["question"])
     question = solver.question_for_model(problem.text)
     failures: list[str | None] = []
-    numbers: dict[str, int] = {}
+    clusters = LiveClusters(options.policy)
     live = LiveText(models.send)
     on_text = live.add if fields.get("shows_text") else None
     try:
@@ -66,7 +65,7 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
                 live.flush()
                 if isinstance(event, SampleDrawn):
                     failures.append(event.error)
-                name, shown = _as_json(event, question, numbers, options.policy)
+                name, shown = _as_json(event, question, clusters)
                 if chat and isinstance(event, Solved):
                     shown["reply"] = reply_fields(event.reply)
                 yield name, shown
@@ -88,19 +87,14 @@ def solve(fields: dict[str, Any], models: JobModels) -> Iterator[Event]:
         raise
 
 
-def cluster_number(answer: str | None, numbers: dict[str, int], policy: Policy = Policy()) -> int | None:
-    """The cluster of the next answer, numbered as by `quorum.answers.cluster`; `numbers` holds those so far."""
-    return None if answer is None else numbers.setdefault(canonical(answer, policy).key, len(numbers))
-
-
-def _as_json(event: SolverEvent, question: str, numbers: dict[str, int], policy: Policy) -> Event:
+def _as_json(event: SolverEvent, question: str, clusters: LiveClusters) -> Event:
     match event:
         case SampleDrawn(candidate, finish_reason, error):
             fields = _candidate(candidate)
             del fields["score"]
             is_math = finish_reason != "error" and not candidate.is_literal
             answer = candidate.answer and as_asked(candidate.answer, question) if is_math else None
-            fields["cluster"] = cluster_number(answer, numbers, policy)
+            fields["cluster"] = None if answer is None else clusters.number(answer)
             return "candidate", {**fields, "finish_reason": finish_reason, "error": None if error is None else "failed"}
         case SamplesStarted(samples):
             return "running", {"samples": list(samples)}
