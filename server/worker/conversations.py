@@ -27,6 +27,12 @@ _MATH = re.compile(
     r"|(?:sum|product|root|area|value) of)\b",
     re.IGNORECASE,
 )
+_ASKS_FOR_TEXT = re.compile(
+    r"```|\b(?:translate|summari[sz]e|rewrite|rephrase|proofread|draft|brainstorm|suggest|recommend|tell me about"
+    r"|haikus?|poems?|e-?mail to|(?:write|compose|create|generate|give me|list|plan)\b[^.?!\n]{0,40}"
+    r"\b(?:story|essay|e-?mail|letter|message|post|summary|title|function|script|ideas|tips|jokes?|trip))\b",
+    re.IGNORECASE,
+)
 _NAMES_FORMAT = re.compile(
     r"boxed|##|</\w+>|\b(?:solution|a)\s?:\s*\Z|\banswer\s?:|\b(?:json|yaml|xml|csv|markdown|format\w*|python|code"
     r"|reply|respond|response|output|explain|prove|translate|summari[sz]e|rewrite|(?:write|draft) (?:an?|me)"
@@ -62,12 +68,19 @@ def with_chat(
         options = replace(options, recalculate=options.recalculate and not chat["is_direct"])
     elif prompt.chat == PROMPTS["boxed"] and not is_bare_math(question, prompt.earlier):
         prompt = replace(prompt, chat=PLACEHOLDER + (PYTHON_HINT if options.run_code else ""))
+    wants_json = asked.get("response_format", {}).get("type") in _JSON_FORMATS
     conversation = Conversation(
         messages=_with_system(messages, prompt.system),
-        wants_json=asked.get("response_format", {}).get("type") in _JSON_FORMATS,
+        wants_json=wants_json,
+        starts_all=wants_json or looks_like_math(question),
         is_math=not (messages or chat["is_direct"]) and is_bare_math(question, prompt.earlier),
     )
     return replace(options, prompt=prompt, params=_with_options(options.params, asked), conversation=conversation)
+
+
+def looks_like_math(question: str) -> bool:
+    """Whether a vote is likely. This decides only how many samples start at once."""
+    return _MATH.search(question) is not None and _ASKS_FOR_TEXT.search(question) is None
 
 
 def is_bare_math(question: str, earlier: tuple[tuple[str, str], ...]) -> bool:
