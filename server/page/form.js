@@ -11,7 +11,7 @@ export function withLabels(message) {
 }
 
 // A strategy as the menu calls it, with the numbers of `settings`. `name` is what the API calls it.
-export function strategyInWords(name, { k = "K", top_n: topN = "N" } = {}) {
+export function strategyInWords(name, { k, top_n: topN }) {
   const option = [...form.elements.strategy.options].find(({ value }) => value === name);
   return option ? option.text.replace(" K ", " " + k + " ").replace(" N ", " " + topN + " ") : name;
 }

@@ -1,6 +1,5 @@
 // The list of solved questions, newest first.
 import { byId, count, element, printable } from "./dom.js";
-import { strategyInWords } from "./form.js";
 import { get, remove } from "./server.js";
 
 const LIMIT = 20;
@@ -30,7 +29,7 @@ async function erase(solve, item) {
 
 function entry(solve) {
   const when = new Date(solve.created * 1000);
-  const facts = [printable(solve.generator || ""), strategyInWords(solve.strategy), count(solve.num_samples, "sample")].filter(Boolean);
+  const facts = [printable(solve.generator || ""), count(solve.num_samples, "sample")].filter(Boolean);
   const doubt = solve.doubts.length ? element("span", { class: "chip doubtful", title: solve.doubts.join(" ") }, "uncertain") : "";
   const link = element("a", { href: "#solve/" + encodeURIComponent(solve.id) }, printable(solve.question));
   const button = element("button", { type: "button", class: "copy", "aria-label": "Delete: " + printable(solve.question.slice(0, 80)) }, "Delete");

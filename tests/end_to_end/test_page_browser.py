@@ -284,7 +284,12 @@ def drawn(page: Page, text: str) -> dict[str, Any]:
 
 
 def test_formulas_are_typeset_unless_they_are_broken_or_hostile(visit: Visit) -> None:
-    for latex in (r"\boxed{\frac12}", r"a\quad b", r"\text{<b>}", r"\begin{align*} a &= 1 \\ b &= 2 \end{align*}"):
+    for latex in (
+        r"\boxed{\frac12}",
+        r"\overarc{AB}\quad b",
+        r"\text{<b>}",
+        r"\begin{align*} a &= 1 \\ b &= 2 \end{align*}",
+    ):
         assert len(drawn(visit.page, rf"\[{latex}\] and \({latex}\)")["math"]) == 2, latex
     for latex in (
         *(r"\href{javascript:alert(1)}{x}", r"\style{color:red}{x}", r"\class{a}{x}", r"\id{data}{x}", r"\ref{a}"),

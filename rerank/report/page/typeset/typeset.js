@@ -34,7 +34,7 @@ var typeset = (() => {
     const node = document.createElementNS(MATHML, "math");
     const displayMode = opening === "$$" || opening === "\\[" || latex.includes("\\begin{");
     try {
-      temml.render(printable(latex), node, { displayMode, throwOnError: true, trust: false });
+      temml.render(printable(latex), node, { displayMode, throwOnError: true, trust: false, macros: { "\\overarc": "\\overparen" } });
     } catch {
       return null;
     }
