@@ -6,8 +6,10 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Unpack
+from types import SimpleNamespace
+from typing import Unpack, cast
 
+from quorum.api.options import Planning, PlanOptions, with_defaults, with_options
 from quorum.api.sample_data import (
     SampleData,
     SampleOptions,
@@ -45,7 +47,6 @@ from quorum.reranking.planning.serve_config import (
     shared_source,
 )
 from quorum.reranking.report.caveats import caveats
-from quorum.reranking.strategies import DEFAULT_TOP_NS, PLANNED_KS
 from quorum.runs.outputs import protected
 from quorum.runs.shards import recorded_settings
 from quorum.samples.write import atomic_file, write_parts
@@ -108,72 +109,35 @@ class SamplePlan(PlanDocument):
 
 
 @explained_imports()
-def plan(
-    data: SampleData,
-    *,
-    target: float | None = None,
-    budget: float | None = None,
-    confidence: float = 0.95,
-    problems: int | None = None,
-    n: int | Sequence[int] | None = None,
-    k: int | Sequence[int] = PLANNED_KS,
-    top_n: int | Sequence[int] = DEFAULT_TOP_NS,
-    stop: str | Sequence[str] | None = None,
-    reranker: bool = True,
-    generator: str | None = None,
-    evaluator: str | None = None,
-    price: float | None = None,
-    prompt_price: float | None = None,
-    evaluator_price: float | None = None,
-    speed: float | None = None,
-    evaluator_speed: float | None = None,
-    free_scores: bool = False,
-    seed: int = 0,
-    progress: bool = False,
-    **options: Unpack[SampleOptions],
-) -> SamplePlan:
+def plan(data: SampleData, *, progress: bool = False, **options: Unpack[PlanOptions]) -> SamplePlan:
     """Predict the accuracy and cost of other numbers of samples, strategies and stopping rules, and pick one plan.
 
     Without a target or a budget, that is the cheapest plan that comes close to the full vote and waits no longer.
 
     Args:
         data: samples with expected answers, as for `quorum.report`.
-        target: accuracy to reach; the result then recommends the cheapest plan.
-        budget: mean tokens per problem; the result then recommends the most accurate plan within it.
-        confidence: of reaching the target.
-        problems: number of problems in the next run. The default is as many as in the data.
-        n: numbers of samples to consider.
-        k, top_n: parameters of the strategies to consider.
-        stop: stopping rules to consider; see docs/planning.md.
-        reranker: whether to consider a reranker that learns from these samples.
-        generator, evaluator: the models that wrote and scored the samples, for serve.yaml. `quorum sample` records its
-            generator.
-        price, prompt_price, evaluator_price: per million tokens that are generated, in prompts, and read by the
-            evaluator, in any currency. Without prices, plans are compared by tokens.
-        speed, evaluator_speed: in tokens per second, over all parallel requests.
-        free_scores: whether samples come with their scores, as with a probe that reads its own generator. Token
-            probabilities always do.
-        seed: for random subsets and resamples.
         progress: show progress on standard error.
-        options: how to read and grade the samples; see `quorum.api.sample_data.SampleOptions`.
+        options: what to plan for, and how to read and grade the samples; see `Planning` and `SampleOptions`.
 
     Raises:
         InputError: the data cannot be read, or a problem has no expected answer.
     """
-    check_options(plan, options)
-    goal, sizes = Goal(target, budget), None if n is None else listed(n)
-    is_free = free_scores or options.get("score") in TOKEN_PROBS
-    rates = Rates(price, prompt_price, evaluator_price, speed, evaluator_speed, is_free)
+    check_options(plan, options, PlanOptions)
+    asked = SimpleNamespace(**with_defaults(Planning, options))
+    goal, sizes = with_options(Goal, vars(asked)), None if asked.n is None else listed(asked.n)
+    asked.free_scores = asked.free_scores or options.get("score") in TOKEN_PROBS
+    rates = with_options(Rates, vars(asked))
+    reading = cast(SampleOptions, {name: value for name, value in options.items() if name not in vars(asked)})
     samples = grade_samples(
         data,
         page_bytes=sys.maxsize if selectors_need_texts() else 0,
-        excerpts=TRAINING_CHARS if reranker else False,
+        excerpts=TRAINING_CHARS if asked.reranker else False,
         progress=progress,
-        **options,
+        **reading,
     )
     graded = samples.graded
     fewest = min(len(problem.candidates) for problem in graded.problems)
-    notes = samples.warnings + caveats(graded, fewest) + _cost_notes(graded, budget)
+    notes = samples.warnings + caveats(graded, fewest) + _cost_notes(graded, asked.budget)
     if not graded.has_scores:
         notes.append(
             score_advice(samples.reading)
@@ -182,37 +146,39 @@ def plan(
     validation = None
     try:
         validation = (
-            _cross_validated(graded.problems, [n for n in sizes or () if 1 < n <= fewest], seed) if reranker else None
+            _cross_validated(graded.problems, [n for n in sizes or () if 1 < n <= fewest], asked.seed)
+            if asked.reranker
+            else None
         )
     except InputError as error:
         notes.append(f"No plan uses a reranker: {error.args[0]}")
-    source = _source(data, graded.problems, generator, evaluator)
+    source = _source(data, graded.problems, asked.generator, asked.evaluator)
     plans = make_plans(
         graded.problems,
         rates=rates,
         sizes=sizes,
-        ks=listed(k),
-        top_ns=listed(top_n),
-        stops=STOP_RULES if stop is None else listed(stop),
+        ks=listed(asked.k),
+        top_ns=listed(asked.top_n),
+        stops=STOP_RULES if asked.stop is None else listed(asked.stop),
         reranker=validation,
-        confidence=confidence,
-        seed=seed,
-        min_score=MIN_SCORE if is_local(evaluator) else 0.0,
-        in_batches=is_local(evaluator) and any(map(is_local, members(source.generator or ""))),
+        confidence=asked.confidence,
+        seed=asked.seed,
+        min_score=MIN_SCORE if is_local(asked.evaluator) else 0.0,
+        in_batches=is_local(asked.evaluator) and any(map(is_local, members(source.generator or ""))),
     )
     picker = Picker(plans, goal)
     chosen = picker.pick()
     return SamplePlan(
         plans=tuple(plans),
-        powers=tuple(powers(graded.problems, plans, seed=seed)),
+        powers=tuple(powers(graded.problems, plans, seed=asked.seed)),
         num_problems=len(graded.problems),
-        target=target,
-        confidence=confidence,
-        future_problems=problems or len(graded.problems),
+        target=asked.target,
+        confidence=asked.confidence,
+        future_problems=asked.problems or len(graded.problems),
         notes=tuple(notes),
-        budget=budget,
+        budget=asked.budget,
         reading=samples.reading,
-        held_out=picker.held_out(seed=seed),
+        held_out=picker.held_out(seed=asked.seed),
         source=replace(
             source,
             policy=samples.policy,

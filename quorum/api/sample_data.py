@@ -3,15 +3,17 @@
 import hashlib
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field
 from functools import partial
 from inspect import signature
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
 
 from quorum.answers.extract import reads_like_solution
 from quorum.answers.policy import Policy
-from quorum.api.reading_flags import reading_flags
+from quorum.api.options import SampleOptions as SampleOptions
+from quorum.api.options import reading_flags
+from quorum.api.options import with_options as with_options
 from quorum.errors import InputError, unknown
 from quorum.reranking.batch.confidences import StoredConfidences, has_confidence, track_confidences
 from quorum.reranking.clusters import check_score_kinds
@@ -33,7 +35,6 @@ from quorum.samples.detection.detect import REMEDY
 from quorum.samples.detection.plain_tables import CONFIRMED
 from quorum.samples.formats.sources import data_files
 from quorum.samples.read import note_if_none_correct
-from quorum.samples.rows import ScoreTransform, StepScore
 from quorum.samples.steps import POOLING
 from quorum.terminal import with_progress
 
@@ -107,56 +108,6 @@ LAST_STEP = (
     "`--step-score min`."
 )
 UNREAD_STEPS = "The rows also score each step. To rank by the worst step, try `--score step_scores --step-score min`."
-OptionsT = TypeVar("OptionsT", Policy, ReadOptions)
-
-
-class SampleOptions(TypedDict, total=False):
-    """How samples are read and graded. Each option of the command line has the same name there.
-
-    Attributes:
-        importer: tool that wrote the files; detected by default.
-        records: place of the records in a file that is one JSON object, such as "details.direct".
-        fields: names of columns, such as `{"generation": "my_column"}`; by default, common names are recognized.
-            `{"step": "60"}` reads one step of a training run, and `{"step": "none"}` pools all.
-        references: a file of problems, whose expected answers are joined by the question or by id.
-        step_score: how the scores of a solution's steps become one score; "last" by default.
-        score_transform: converts scores outside [0, 1]; without it they are an error.
-        skip_bad_rows: count bad rows instead of stopping at the first.
-        score: field to rank by, such as `mean_token_prob`; the evaluator's score by default.
-        percent, units, list_order, interval_or_tuple, significant_digits: which answers are equal; see
-            `quorum.answers.Policy`.
-        tolerance: how far a number may be from the expected one: relative to it ("2%"), or absolute (0.01).
-        unfinished_reasoning: whether an answer that is boxed in reasoning that never ends counts; "skip" by default.
-        last_number: take the last number of a text that marks no answer; True by default.
-        re_extract: extract answers again from rows that have a `predicted_answer`.
-        skip_unlabelled: leave out problems without an expected answer instead of stopping.
-        limit: use only this many problems, starting with the first.
-        judge: a model that compares answers with the expected one where Quorum cannot, named as in `quorum solve`.
-        workers: number of processes; 1 by default, and None is one per core. A script that uses more than one must
-            guard its code with `if __name__ == "__main__":`.
-    """
-
-    importer: str | None
-    records: str | None
-    fields: Mapping[str, str] | None
-    references: str | Path | None
-    step_score: StepScore
-    score_transform: ScoreTransform | None
-    skip_bad_rows: bool
-    score: str | None
-    percent: Literal["number", "fraction", "distinct"]
-    units: Literal["ignore", "keep"]
-    list_order: Literal["ignore", "keep"]
-    interval_or_tuple: Literal["either", "interval", "tuple"]
-    significant_digits: int | None
-    tolerance: str | float | None
-    unfinished_reasoning: Literal["skip", "read"]
-    last_number: bool
-    re_extract: bool
-    skip_unlabelled: bool
-    limit: int | None
-    judge: str | None
-    workers: int | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -325,17 +276,12 @@ def load_judge(name: str) -> Judge:
     return Judge(load_generator(name), cache=default_cache())
 
 
-def check_options(function: Callable[..., object], options: Iterable[str]) -> None:
-    """Raise TypeError for a keyword argument that neither the function nor SampleOptions has."""
-    names = [name for name in signature(function).parameters if name != "options"] + [*SampleOptions.__annotations__]
+def check_options(function: Callable[..., object], options: Iterable[str], kind: type = SampleOptions) -> None:
+    """Raise TypeError for a keyword argument that neither the function nor its kind of options has."""
+    names = [name for name in signature(function).parameters if name != "options"] + [*kind.__annotations__]
     for name in options:
         if name not in names:
             raise TypeError(str(unknown("argument", name, names)))
-
-
-def with_options(kind: type[OptionsT], options: Mapping[str, Any]) -> OptionsT:
-    """Create an object from the options that it has fields for."""
-    return kind(**{each.name: options[each.name] for each in fields(kind) if each.name in options})
 
 
 def listed(values: Any) -> list[Any]:

@@ -5,14 +5,25 @@ import json
 import math
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import fields
+from dataclasses import fields, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, cast, get_args
+from typing import TYPE_CHECKING, Any, Literal, cast, get_args, get_origin
 
 from pydantic import NonNegativeInt, PositiveInt
 
 from quorum.answers.policy import Policy
-from quorum.api.sample_data import SampleOptions, with_options
+from quorum.api.options import (
+    K_HELP,
+    TOP_N_HELP,
+    Grading,
+    Option,
+    Planning,
+    Reading,
+    SampleOptions,
+    declared,
+    several,
+    with_options,
+)
 from quorum.commands.files import OVERWRITE_HELP
 from quorum.errors import InputError
 from quorum.reranking.display import names as naming
@@ -20,14 +31,14 @@ from quorum.reranking.options import SelectorOptions
 from quorum.reranking.selector import SELECTORS, selector_name
 from quorum.reranking.strategies import ALIASES, STRATEGIES
 from quorum.samples import ReadOptions
-from quorum.samples.importers import IMPORTERS
-from quorum.samples.rows import SCORE_TRANSFORMS, STEP_SCORES
 from quorum.solving.options import OPTIONS, Risk, StrategyName
 
 if TYPE_CHECKING:
     from quorum.models.base_evaluator import BaseEvaluator
     from quorum.models.options import Precision
     from quorum.runs.batches import Backend, Chunk
+
+SAMPLE_OPTIONS = declared(SampleOptions)
 
 
 def positive(text: str) -> int:
@@ -70,123 +81,65 @@ class _AddField(argparse.Action):
         setattr(namespace, self.dest, {**(getattr(namespace, self.dest) or {}), ours: theirs})
 
 
-def add_field_argument(parser: "argparse.ArgumentParser | argparse._ArgumentGroup", *, more_help: str = "") -> None:
-    parser.add_argument(
-        "--field",
-        dest="fields",
-        action=_AddField,
-        metavar="OURS=THEIRS",
-        help="name of a field in the files, such as problem=question; repeatable (default: common names)" + more_help,
-    )
+def add_declared(parser: argparse._ActionsContainer, *options: Option, **changes: Any) -> None:
+    """The flags of options from `quorum.api.options`, with changes to argparse's arguments."""
+    parsers = {"count": positive, "seed": seed, "share": risk, "number": float, "path": Path}
+    for option in options:
+        flag = option.flag
+        arguments = {"dest": option.name, "default": flag.default, "help": flag.help.replace("%", "%%")}
+        if option.type is bool:
+            arguments["action"] = "store_false" if flag.default else "store_true"
+        elif flag.kind == "pairs":
+            arguments |= {"action": _AddField, "metavar": flag.metavar}
+        else:
+            arguments |= {
+                "metavar": flag.metavar,
+                "nargs": flag.nargs,
+                "choices": flag.choices or _choices(option.type),
+            }
+            arguments["type"] = parsers.get(flag.kind or "")
+        parser.add_argument(option.spelling, **arguments | changes)
+
+
+def _choices(kind: Any) -> tuple[str, ...] | None:
+    """The values of a `Literal`, which may be optional."""
+    literals = (each for each in (kind, *get_args(kind)) if get_origin(each) is Literal)
+    return next(map(get_args, literals), None)
+
+
+def add_field_argument(parser: argparse._ActionsContainer) -> None:
+    """`--field` for files of problems, which have no steps."""
+    text = "name of a field in the files, such as problem=question; repeatable (default: common names)"
+    add_declared(parser, SAMPLE_OPTIONS["fields"], help=text)
 
 
 def add_read_arguments(parser: argparse.ArgumentParser) -> None:
     """How files are read."""
-    group = parser.add_argument_group("reading")
-    group.add_argument(
-        "--from",
-        dest="importer",
-        choices=list(IMPORTERS),
-        metavar="TOOL",
-        help=f"tool that wrote the files (default: detected): {', '.join(IMPORTERS)}",
-    )
-    add_field_argument(group, more_help=". step=60 reads one step of a training run, and step=none pools all")
-    group.add_argument(
-        "--records",
-        metavar="PLACE",
-        help="place of the records in a JSON file with several tables, such as results.base",
-    )
-    group.add_argument(
-        "--step-score",
-        choices=STEP_SCORES,
-        default="last",
-        help="how the scores of a solution's steps become one score (default: last)",
-    )
-    group.add_argument(
-        "--score-transform",
-        choices=SCORE_TRANSFORMS,
-        help="convert scores outside [0, 1]: sigmoid for raw rewards, or minmax for ratings on a fixed scale",
-    )
-    group.add_argument(
-        "--score",
-        metavar="FIELD",
-        help="use this field of the rows as the score, such as mean_token_prob (default: the evaluator's score)",
-    )
-    group.add_argument("--skip-bad-rows", action="store_true", help="count bad rows instead of stopping at the first")
+    add_declared(parser.add_argument_group("reading"), *declared(Reading).values())
 
 
 def add_grade_arguments(parser: argparse.ArgumentParser) -> None:
     """How answers are extracted and compared, and how files are read."""
-    group = parser.add_argument_group("answers")
-    group.add_argument(
-        "--percent",
-        choices=("number", "fraction", "distinct"),
-        default="number",
-        help="whether 50%% equals 50, 0.5 or neither (default: number, 50)",
-    )
-    group.add_argument(
-        "--units",
-        choices=("ignore", "keep"),
-        default="ignore",
-        help="`ignore` treats `5 cm` and `5` as equal (default: ignore)",
-    )
-    group.add_argument(
-        "--list-order",
-        choices=("ignore", "keep"),
-        default="ignore",
-        help="`ignore` treats `1, 2` and `2, 1` as equal (default: ignore)",
-    )
-    group.add_argument(
-        "--interval-or-tuple",
-        choices=("either", "interval", "tuple"),
-        default="either",
-        help="what `(1, 2)` means (default: either)",
-    )
-    group.add_argument(
-        "--significant-digits",
-        type=positive,
-        metavar="D",
-        help="round numbers to D digits before comparing (default: compare exactly)",
-    )
-    add_tolerance_argument(group)
-    group.add_argument(
-        "--unfinished-reasoning",
-        choices=("skip", "read"),
-        default="skip",
-        help="whether an answer boxed in reasoning that never ends counts, as when a sampler stops at the first box "
-        "(default: skip)",
-    )
-    group.add_argument(
-        "--no-last-number",
-        dest="last_number",
-        action="store_false",
-        help="accept only marked answers, not the last number of a text",
-    )
-    group.add_argument(
-        "--re-extract", action="store_true", help="extract answers again from rows that have a predicted_answer"
-    )
-    group.add_argument(
-        "--references",
-        type=Path,
-        metavar="FILE",
-        help="problems whose expected answers are joined to the samples: by the question, or by id unless the "
-        "questions differ",
-    )
+    add_declared(parser.add_argument_group("answers"), *declared(Grading).values())
     add_read_arguments(parser)
-    parser.add_argument("--workers", type=positive, metavar="W", help="number of processes (default: one per core)")
+    add_declared(parser, SAMPLE_OPTIONS["workers"])
     parser.add_argument("--quiet", action="store_true", help="hide progress")
 
 
 def add_limit_argument(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--limit", type=positive, metavar="L", help="use only the first L problems (default: all)")
+    add_declared(parser, SAMPLE_OPTIONS["limit"])
 
 
 def add_unlabelled_argument(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--skip-unlabelled",
-        action="store_true",
-        help="leave out problems without an expected answer (default: stop with an error)",
-    )
+    add_declared(parser, SAMPLE_OPTIONS["skip_unlabelled"])
+
+
+def add_judge_argument(parser: argparse.ArgumentParser) -> None:
+    add_declared(parser, SAMPLE_OPTIONS["judge"])
+
+
+def add_tolerance_argument(parser: argparse._ActionsContainer) -> None:
+    add_declared(parser, SAMPLE_OPTIONS["tolerance"])
 
 
 def add_choice_arguments(parser: "argparse.ArgumentParser | argparse._ArgumentGroup") -> None:
@@ -222,15 +175,6 @@ def _strategies_help() -> str:
     return "; ".join([*described, "reranker: a reranker's most probable answer"]).replace("%", "%%")
 
 
-def add_judge_argument(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--judge",
-        metavar="MODEL",
-        help="model to ask whether an answer equals the expected one, where Quorum cannot decide: a folder, a name on "
-        "the Hugging Face hub, or a URL",
-    )
-
-
 def sample_options(args: argparse.Namespace) -> SampleOptions:
     """How samples are read and graded, from the functions above."""
     return cast(
@@ -242,29 +186,17 @@ def add_estimate_arguments(
     parser: "argparse.ArgumentParser | argparse._ArgumentGroup", *, ks: Sequence[int], top_ns: Sequence[int]
 ) -> None:
     """The parameters of strategies when several values are compared, and the seed of the estimates."""
-    for option, default, meaning in (
-        ("--k", ks, "numbers of largest clusters to try in the MajK strategies"),
-        ("--top-n", top_ns, "numbers of best-scored samples to try in maj1.topn"),
-    ):
-        shown = " ".join(map(str, default))
-        parser.add_argument(
-            option, type=positive, nargs="+", default=list(default), metavar="N", help=f"{meaning} (default: {shown})"
-        )
-    parser.add_argument("--seed", type=seed, default=0, help="seed of the random subsets and resamples (default: 0)")
+    planning = declared(Planning)
+    k, top_n = (
+        replace(planning["k"], flag=several(K_HELP, ks)),
+        replace(planning["top_n"], flag=several(TOP_N_HELP, top_ns)),
+    )
+    add_declared(parser, k, top_n, planning["seed"])
 
 
 def read_options(args: argparse.Namespace) -> ReadOptions:
     """The values of `add_read_arguments`."""
     return with_options(ReadOptions, vars(args))
-
-
-def add_tolerance_argument(group: argparse._ActionsContainer) -> None:
-    group.add_argument(
-        "--tolerance",
-        metavar="T",
-        help="accept numbers this close to the expected answer: relative, as 2%%, or absolute, as 0.01; votes stay "
-        "exact (default: none)",
-    )
 
 
 def policy(args: argparse.Namespace) -> Policy:
