@@ -114,9 +114,9 @@ def without_guesses(samples: CandidateSet) -> CandidateSet:
 
 def answer_labels(problem: str, candidates: Sequence[Candidate], policy: Policy) -> list[int | None]:
     """A number for each candidate, equal for equivalent answers and counted up from 0; None for no answer."""
-    distinct = dict.fromkeys([c.answer for c in candidates if not c.is_literal])
-    labels = cluster([answer and as_asked(answer, problem) for answer in distinct], policy=policy)
-    label_of = dict(zip(distinct, labels, strict=True))
+    answers = [c.answer for c in candidates if not c.is_literal]
+    asked = {answer: answer and as_asked(answer, problem) for answer in dict.fromkeys(answers)}
+    label_of = dict(zip(answers, cluster([asked[answer] for answer in answers], policy=policy), strict=True))
     keys = [c.answer if c.is_literal else label_of[c.answer] for c in candidates]
     numbers: dict[str | int, int] = {}
     return [None if key is None else numbers.setdefault(key, len(numbers)) for key in keys]
