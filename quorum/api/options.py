@@ -134,7 +134,8 @@ class Grading(TypedDict, total=False):
         Flag("whether 50% equals 50, 0.5 or neither (default: number, 50)", "number"),
     ]
     units: Annotated[
-        Literal["ignore", "keep"], Flag("`ignore` treats `5 cm` and `5` as equal (default: ignore)", "ignore")
+        Literal["ignore", "keep"],
+        Flag("`ignore` treats `5 cm` and `5` as equal, but not `5 cm` and `5 m` (default: ignore)", "ignore"),
     ]
     list_order: Annotated[
         Literal["ignore", "keep"],
