@@ -12,7 +12,7 @@ import quorum
 QUESTION = "Tom has 3 boxes with 12 pens each. He gives away 5 pens. How many pens does Tom have now?"
 generator, evaluator = sys.argv[1:] or ("local", "local")
 
-solved = quorum.solve(QUESTION, generator=generator, evaluator=evaluator, n=16, strategy="weighted")
+solved = quorum.Solver(generator, evaluator, n=16, strategy="weighted", scoring="all", stop="none").solve(QUESTION)
 texts = [candidate.generation for candidate in solved.candidates]
 scores = [candidate.score for candidate in solved.candidates]
 

@@ -29,6 +29,7 @@ BENCHMARKS = {  # the ends of their commands, by the user's task
     "Sample and score": ("engines", "engines --untrained --n 64 --max-tokens 300", "scoring", "bulk workers"),
     "Serve": ("server", "streams", "overload", "soak"),
     "Train": ("trl ssft", "trl evaluator", "self_sampling"),
+    "Every feature, against a peer or its plain form": ("features",),
 }
 
 

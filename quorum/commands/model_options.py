@@ -69,7 +69,7 @@ def add_solving_arguments(parser: argparse.ArgumentParser) -> None:
         "--config",
         type=Path,
         metavar="FILE",
-        help="YAML file of settings, such as plan/serve.yaml; see docs/settings.md",
+        help="YAML file of settings, such as plan/serve.yaml",
     )
     add_generator_argument(parser, required=False)
     parser.add_argument(

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from quorum.answers import Reading, extract_answer
-from quorum.answers.comparing.keys import canonical
+from quorum.answers.comparing.equivalence import LiveClusters
 from quorum.answers.policy import Policy
 from quorum.answers.reading import read_sample
 from quorum.models import Completion
@@ -62,7 +62,8 @@ class ChatVote:
 
     def __init__(self, chat: Conversation, readings: dict[int, Reading], policy: Policy) -> None:
         self._chat, self._readings, self._policy = chat, readings, policy
-        self._spellings: dict[str, Any] = {}  # the first of all equivalent values, by their key
+        self._clusters = LiveClusters(self._policy)
+        self._spellings: dict[str | int, Any] = {}  # the first of all equivalent values, by their key
         self._tools: dict[int, tuple[str, ...]] = {}  # that each whole reply calls
         self._gists: dict[str | None, str] = {}  # the short fields of votes without an answer field
         self._in_words: set[int] = set()  # whole replies without an answer
@@ -152,7 +153,7 @@ class ChatVote:
             return spelled({name: without_explanations(given)})
         if (answer := _answer(given)) is None:
             return None
-        return spelled(self._spellings.setdefault(canonical(answer, self._policy).key, {name: given}))
+        return spelled(self._spellings.setdefault(self._clusters.number(answer), {name: given}))
 
     def _without_strays(self, candidates: Sequence[Candidate]) -> list[Candidate]:
         """A text that no other reply repeats is no vote. Nor is an unmarked number, if most replies have none."""

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from copy import deepcopy
 
 from quorum.answers.policy import Policy
 from quorum.reranking.candidates import answer_labels
@@ -35,8 +36,10 @@ class OnlineVote:
     ) -> None:
         self.in_order = in_order
         self.monitor, self._scorer, self._question, self._policy = monitor, scorer, question, policy
+        self._empty_monitor = deepcopy(monitor)
         self._counted: list[Candidate] = []
         self._known: dict[int, float | None] = {}  # scores, also of samples that are not counted yet
+        self._labels: list[int | None] = []
         self.samples: set[int] = set()
         self.scores: dict[int, float | None] = {}
 
@@ -51,6 +54,10 @@ class OnlineVote:
 
         self._counted += candidates
         labels = answer_labels(self._question, self._counted, self._policy)
+        if labels[: len(self._labels)] != self._labels:  # a bare `5` has moved from `5 m` to `5 km`, so count again
+            self.monitor, candidates, scores = deepcopy(self._empty_monitor), self._counted, self.scores
+            race = self.monitor.race
+        self._labels = labels
         for candidate, label in zip(candidates, labels[-len(candidates) :], strict=True):
             sample = candidate.sample
             # The score of a reply without an answer does not tell that it has failed.
@@ -68,8 +75,10 @@ class OnlineVote:
         """Whether samples that wait for an earlier one make it irrelevant. They are not counted yet."""
         if not ahead or not self.monitor.may_be_decided_with(len(ahead)):
             return False
-        scores = self._score([c for c in ahead if c.answer is not None])
-        labels = answer_labels(self._question, [*self._counted, *ahead], self._policy)[-len(ahead) :]
+        all_labels = answer_labels(self._question, [*self._counted, *ahead], self._policy)
+        if all_labels[: -len(ahead)] != self._labels:  # their units would regroup the counted samples
+            return False
+        scores, labels = self._score([c for c in ahead if c.answer is not None]), all_labels[-len(ahead) :]
         return self.monitor.is_decided_with({c.sample: label for c, label in zip(ahead, labels, strict=True)}, scores)
 
     def _score(self, candidates: list[Candidate]) -> dict[int, float | None]:

@@ -327,7 +327,7 @@ class ProblemSolver:
             slots.cancel()
 
     def _online_vote(self, rule: StopRule, question: str, scorer: CachedScorer, order: Order) -> OnlineVote:
-        options, selector = self._options, self.selector.for_problem(question)
+        options, selector = self._options, self.selector
         needed = scorer if selector.needs.scores and not self._scores_last else None
         monitor = rule.start(
             strategy=VOTE if self._scores_last and selector.needs.scores else selector.name,

@@ -17,14 +17,14 @@ from quorum.cli import main
 from quorum.evaluator.activated import training
 from quorum.loading.by_name import load_evaluator, load_generator
 from quorum.models import SamplingParams
-from quorum.models.model_folder import ADAPTERS, CARD, ModelCard, read_card
+from quorum.models.model_folder import ADAPTERS, CARD, ModelCard, read_card, write_card
 from quorum.models.prompts import SolutionPrompt
 from quorum.models.pytorch import prefix_cache
 from quorum.samples import read_rows
 from tests.chat_server import serving
 from tests.forks import Kill, quorum
 from tests.graded_samples import write_samples
-from tests.tiny_models import save_tiny_model
+from tests.tiny_models import arith_texts, tiny_model, tiny_tokenizer
 
 MODEL = Path("generator")
 SETTINGS = ["activated_lora=true", "optimizer={lr: 0.003, warmup_steps: 0}", "run={epochs: 3, checkpoint_every: 2}"]
@@ -39,10 +39,27 @@ def weights(run):
     return load_file(Path(run, "model", ADAPTERS))
 
 
+def save_generator():
+    """A tiny model that has learned to write words. Random bytes would get other tokens when they are read again."""
+    tokenizer = tiny_tokenizer()
+    model = tiny_model(tokenizer=tokenizer, initializer_range=0.02, max_position_embeddings=1024)
+    optimizer = torch.optim.Adam(model.parameters(), lr=0.01)
+    texts = arith_texts(8)
+    batch = tokenizer([text + tokenizer.eos_token for text in texts], padding=True, return_tensors="pt")
+    labels = batch.input_ids.masked_fill(batch.attention_mask == 0, -100)
+    for _ in range(150):
+        optimizer.zero_grad()
+        model(input_ids=batch.input_ids, labels=labels).loss.backward()
+        optimizer.step()
+    model.save_pretrained(MODEL)
+    tokenizer.save_pretrained(MODEL)
+    write_card(ModelCard(kind="generator"), MODEL)
+
+
 @pytest.fixture(scope="module", autouse=True)
 def held_out(tmp_path_factory):
     with contextlib.chdir(tmp_path_factory.mktemp("activated")):
-        save_tiny_model(MODEL, card=ModelCard(kind="generator"), max_position_embeddings=1024)
+        save_generator()
         write_samples(Path("samples.jsonl"), 24, num_samples=6)
         assert main(command("run")) == 0
         yield list(read_rows([Path("run/evaluations/held-out.jsonl")]))

@@ -48,7 +48,7 @@ def test_help_shows_a_few_options_and_counts_the_others(command: str, capsys: py
     hidden = [option for option in options if shown.isdisjoint(option.option_strings)]
     assert 0 < len(shown) <= 8
     assert not any(option.required for option in hidden)
-    assert re.findall(r"docs/commands.md has (\d+) more options", text) == ([str(len(hidden))] if hidden else [])
+    assert re.findall(r"--help-all shows (\d+) more options", text) == ([str(len(hidden))] if hidden else [])
 
 
 @pytest.mark.parametrize("command", LEAVES)

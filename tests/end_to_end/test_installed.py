@@ -63,6 +63,4 @@ def test_the_main_job_runs_in_another_folder(site: Path, tmp_path: Path) -> None
     assert sorted(path.name for path in site.iterdir() if path.name.isidentifier()) == [
         "bin",
         "quorum",
-        "reasoning",
-        "rerank",
     ]

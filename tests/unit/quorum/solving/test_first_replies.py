@@ -94,7 +94,9 @@ def test_one_reply_with_an_answer_is_enough_for_a_vote(text):
     assert sum(isinstance(event, SampleDrawn) for event in earlier) == last.solution.usage.num_samples == 32
 
 
-@pytest.mark.parametrize("options", [{"stop": parse_rule("race")}, {"method": "aggregate"}])
+@pytest.mark.parametrize(
+    "options", [{"stop": parse_rule("race")}, {"stop": parse_rule("race:agree:8:3")}, {"method": "aggregate"}]
+)
 def test_neither_a_race_nor_rounds_draw_more(options):
     model = Says([HAIKU, f"So. {HAIKU}"])
     assert not events(model, **options)[-1].solution.degraded
@@ -109,7 +111,8 @@ def test_a_race_goes_on_from_the_first_two():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("rule", "text", "asked"), [("race", HAIKU, 2), ("race:agree:1", HAIKU, 2), ("race:3:3", "7", 3)]
+    ("rule", "text", "asked"),
+    [("race", HAIKU, 2), ("race:agree:1", HAIKU, 2), ("race:agree:8:3", HAIKU, 2), ("race:3:3", "7", 3)],
 )
 def test_a_race_on_a_server_fills_its_slots_only_after_an_answer(rule, text, asked):
     with ChatServer(lambda body: {"content": text}).running() as server:
