@@ -17,16 +17,8 @@ from quorum.answers.policy import Policy
 from quorum.arithmetic.claims import claims
 from quorum.reranking.grading.grade import Graded, grade_rows
 from quorum.reranking.report.page.document import to_script_json
-from quorum.reranking.report.page.formulas import (
-    ALLOWED_ATTRIBUTES,
-    ALLOWED_TAGS,
-    MAX_LATEX,
-    Formulas,
-    MathTree,
-    _converted,
-    to_mathml,
-)
-from quorum.reranking.report.page.marks import marks_of
+from quorum.reranking.report.page.formulas import MAX_LATEX, Formulas
+from quorum.reranking.report.page.marks import marks_of, plain_marks
 from quorum.reranking.report.page.problems import page_data
 from quorum.reranking.report.page.render import render_page
 from quorum.reranking.report.report import build_report, estimate_all
@@ -110,96 +102,25 @@ def test_hostile_text_adds_no_element() -> None:
 def test_hostile_text_arrives_whole() -> None:
     data = json.loads(_Page(render(grade(HOSTILE))).raw["script"][0])
     (problem,) = data["problems"]
-    shown = "".join(s if isinstance(s, str) else data["formulas"][s][0] for s in problem["samples"][0][4])
-    assert shown == HOSTILE.replace(r"$\text{<svg onload=alert(4)>}$", r"\text{<svg onload=alert(4)>}")
+    assert written(problem["samples"][0][4], data["formulas"]) == HOSTILE
+
+
+def written(segments: list[Any], formulas: list[Any]) -> str:
+    """The text that the segments stand for."""
+    closing = {r"\(": r"\)", r"\[": r"\]"}
+    sources = [opening + latex + closing.get(opening, opening) for latex, opening in formulas]
+    return "".join(segment if isinstance(segment, str) else sources[segment] for segment in segments)
 
 
 @given(st.text(st.characters(), max_size=60))
 def test_script_json_is_json_without_markup(text: str) -> None:
-    written = to_script_json([text])
-    assert not re.search("[<>&\u2028\u2029]", written)
-    assert json.loads(written) == [text.encode("utf-8", "replace").decode()]
+    encoded = to_script_json([text])
+    assert not re.search("[<>&\u2028\u2029]", encoded)
+    assert json.loads(encoded) == [text.encode("utf-8", "replace").decode()]
 
 
 def test_script_json_survives_lone_surrogates() -> None:
     assert json.loads(to_script_json("a\ud800b")) == "a?b"
-
-
-@pytest.mark.parametrize(
-    ("latex", "tree"),
-    [
-        (r"\frac{1}{2}", ["math", ["mfrac", ["mn", "1"], ["mn", "2"]]]),
-        ("x^2", ["math", ["msup", ["mi", "x"], ["mn", "2"]]]),
-        (r"\text{<b>}", ["math", ["mtext", "<b>"]]),
-        (r"\text{&lt;b&gt;}", ["math", ["mtext", "<b>"]]),
-        (r"\color{red}{x}", ["math", ["mstyle", ["mi", "x"]]]),
-    ],
-)
-def test_formulas_become_trees(latex: str, tree: MathTree) -> None:
-    assert to_mathml(latex) == tree
-
-
-@pytest.mark.parametrize(
-    "latex",
-    [
-        r"\href{javascript:alert(1)}{x}",
-        r"\style{color:red}{x}",
-        r"\class{a}{x}",
-        r"\def\a{\a\a}\a",
-        r"\newcommand{\a}{b}\a",
-        r"\frac{1}",
-        r"\unheardof",
-        r"\left(x",
-        "{" * 300,
-        "x" * (MAX_LATEX + 1),
-        "",
-    ],
-)
-def test_what_does_not_convert_stays_text(latex: str) -> None:
-    formulas = Formulas()
-    text = f"${latex}$"
-    assert formulas.segments(text) == [text]
-    assert formulas.entries == []
-
-
-@pytest.mark.parametrize(
-    ("latex", "tree"),
-    [
-        (r"\hspace{9999999em}", ["math", ["mspace"]]),
-        (r"\hspace{99cm}", ["math", ["mspace"]]),
-        (r"\rule{9999em}{9999em}", ["math", ["mspace"]]),
-        (r"\raise 99999em x", ["math", ["mpadded", ["mi", "x"]]]),
-        (r"{a \above 99em b}", ["math", ["mfrac", ["mi", "a"], ["mi", "b"]]]),
-        (r"\quad", ["math", ["mspace", {"width": "1em"}]]),
-        (r"\Bigg|", ["math", ["mo", {"maxsize": "2.470em", "minsize": "2.470em"}, "|"]]),
-        (
-            r"\raise 0.5em x",
-            ["math", ["mpadded", {"depth": "-0.5em", "height": "+0.5em", "voffset": "0.5em"}, ["mi", "x"]]],
-        ),
-    ],
-)
-def test_lengths_are_bounded(latex: str, tree: MathTree) -> None:
-    assert to_mathml(latex) == tree
-
-
-@given(
-    st.lists(
-        st.sampled_from([*"\\{}$^_&<>()[]ab12 ", "\\frac", "\\href", "\\text", "\\sqrt", "\\color"]), max_size=40
-    ).map("".join)
-)
-def test_trees_hold_only_allowed_nodes(latex: str) -> None:
-    tree = to_mathml(latex)
-    pending = [] if tree is None else [tree]
-    while pending:
-        tag, *rest = pending.pop()
-        assert tag in ALLOWED_TAGS
-        for part in rest:
-            if isinstance(part, list):
-                pending.append(part)
-            elif isinstance(part, dict):
-                assert part.keys() <= ALLOWED_ATTRIBUTES
-            else:
-                assert isinstance(part, str)
 
 
 @pytest.mark.parametrize(
@@ -216,6 +137,7 @@ def test_trees_hold_only_allowed_nodes(latex: str) -> None:
         (r"is \boxed{\frac{1}{2}}.", [r"\boxed{\frac{1}{2}}"]),
         (r"$\$5 + x$", [r"\$5 + x"]),
         (r"unclosed \boxed{1", []),
+        (f"${'x' * (MAX_LATEX + 1)}$", []),
     ],
 )
 def test_which_delimiters_open_a_formula(text: str, found: list[str]) -> None:
@@ -227,18 +149,12 @@ def test_which_delimiters_open_a_formula(text: str, found: list[str]) -> None:
 
 
 @given(st.lists(st.sampled_from([*"$\\[](){}ab 1", "\\boxed{", "\\(", "\\)"]), max_size=60).map("".join))
-def test_segments_lose_nothing_but_delimiters(text: str) -> None:
+def test_segments_lose_nothing(text: str) -> None:
     formulas = Formulas()
-    pattern = "".join(
-        re.escape(s)
-        if isinstance(s, str)
-        else rf"(?:\$\$?|\\[(\[]|){re.escape(formulas.entries[s][0])}(?:\$\$?|\\[)\]]|)"
-        for s in formulas.segments(text)
-    )
-    assert re.fullmatch(pattern, text)
+    assert written(formulas.segments(text), formulas.entries) == text
 
 
-def test_a_formula_is_converted_once() -> None:
+def test_a_formula_is_listed_once() -> None:
     formulas = Formulas()
     assert formulas.segments("$x$ and $x$ and $$x$$") == [0, " and ", 0, " and ", 1]
     assert len(formulas.entries) == 2
@@ -246,8 +162,9 @@ def test_a_formula_is_converted_once() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("text", ["$" * 50_000, r"\(" * 50_000, r"\boxed{" * 20_000, r"\[$\(" * 20_000], ids=len)
-def test_long_runs_of_delimiters_stay_text(text: str) -> None:
-    assert Formulas().segments(text) == [text]
+def test_long_runs_of_delimiters_lose_nothing(text: str) -> None:
+    formulas = Formulas()
+    assert written(formulas.segments(text), formulas.entries) == text
 
 
 def test_page_data_names_what_the_strategies_chose() -> None:
@@ -319,11 +236,11 @@ def test_texts_beyond_the_budget_are_marked() -> None:
 def test_the_pages_parts_are_packaged() -> None:
     root = Path(__file__).parents[4]
     setuptools = tomllib.loads((root / "pyproject.toml").read_text())["tool"]["setuptools"]
-    parts = [
-        path for path in (root / "rerank" / "report" / "page").iterdir() if path.is_file() and path.suffix != ".py"
-    ]
+    folder = root / "rerank" / "report" / "page"
+    parts = [path for path in (*folder.iterdir(), *folder.glob("typeset/*")) if path.is_file() and path.suffix != ".py"]
+    patterns = setuptools["package-data"]["quorum.reranking.report.page"]
     assert {path.suffix for path in parts} == {".css", ".html", ".js"}
-    assert all(any(path.match(p) for p in setuptools["package-data"]["quorum.reranking.report.page"]) for path in parts)
+    assert set(parts) <= {path for pattern in patterns for path in folder.glob(pattern)}
 
 
 def test_a_comparison_has_both_runs_of_each_problem() -> None:
@@ -341,15 +258,22 @@ def test_every_section_can_be_reached() -> None:
 
 
 @pytest.mark.parametrize(
-    "latex", [r"\frac{7001}{7000}", r"\frac12 + x^23", r"3.5 \text{ red pens}", r"\sqrt[3]{.5}", r"a\hspace{2em}5 cm"]
-)
-def test_a_shared_layout_gives_the_same_tree_as_a_conversion(latex: str) -> None:
-    assert to_mathml(latex) == _converted(latex, False) is not None
-
-
-@pytest.mark.parametrize(
     "text",
     ["So\n3 * 4 = 12\n1 + 1 = 2", "3 * 4 = 13", "Total = 3 * 4\nTotal = 13", "5.2 / 4.25 = 1.23", "2 - 1 = 60 s"],
 )
 def test_reusing_the_rerankers_reading_keeps_the_marks(text: str) -> None:
-    assert marks_of(text, "", None) == claims(text)
+    (problem,) = grade(text).problems
+    (marks,) = marks_of([(problem, problem.candidates[0])])
+    assert marks.is_complete
+    assert marks.spans == claims(text, problem.problem.text)
+    assert set(plain_marks(text).spans) <= set(marks.spans)
+
+
+def test_solutions_that_seem_to_have_a_slip_are_checked_first(monkeypatch: pytest.MonkeyPatch) -> None:
+    texts = ["1 + 1 = 2\n2 / 3 = 0.667", "1 + 1 = 2\n30 * 4 = 150", "1 + 1 = 2"]
+    monkeypatch.setattr("quorum.reranking.report.page.marks.MIN_CHARS", len(texts[0]))
+    rows = [Row(id="p", sample=i, expected_answer="1", generation=text) for i, text in enumerate(texts)]
+    (problem,) = grade_rows(rows, workers=1).problems
+    found = marks_of([(problem, candidate) for candidate in problem.candidates])
+    assert [marks.is_complete for marks in found] == [False, True, True]
+    assert [[is_right for _, _, is_right in marks.spans] for marks in found] == [[True], [True, False], [True]]
