@@ -58,7 +58,7 @@ def caveats(graded: Graded, n: int) -> list[str]:
     if graded.has_scores and graded.num_missing_scores:
         warnings.append(
             f"{counted(graded.num_missing_scores, 'sample')} without a score ({graded.num_nan_scores:,} NaN). They "
-            "take part in majority votes but are never ranked by score."
+            "vote, and count with the mean score of their problem."
         )
     return [
         *warnings,
