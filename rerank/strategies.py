@@ -28,6 +28,10 @@ from typing import Literal, get_args
 
 from quorum.errors import InputError, unknown
 from quorum.reranking.clusters import Cluster, Order, build_clusters, by_index, largest_clusters
+from quorum.reranking.defaults import DEFAULT_K as DEFAULT_K
+from quorum.reranking.defaults import DEFAULT_KS as DEFAULT_KS
+from quorum.reranking.defaults import DEFAULT_TOP_N as DEFAULT_TOP_N
+from quorum.reranking.defaults import DEFAULT_TOP_NS as DEFAULT_TOP_NS
 from quorum.reranking.missing_scores import is_majority_unscored, num_missing, with_neutral_scores
 from quorum.types import Candidate
 
@@ -41,10 +45,6 @@ BEST_OF_N = "rr.all"
 DEFAULT_STRATEGY = "w.rr.majk"  # chooses where there are scores, and no strategy is named
 ALIASES = {"majority": VOTE, "best-of-n": BEST_OF_N, "weighted": WEIGHTED_VOTE}  # the field's usual names
 RERANKER = "reranker"  # a reranker's most probable answer
-DEFAULT_K = 8  # of one strategy
-DEFAULT_TOP_N = 8
-DEFAULT_KS = (DEFAULT_K,)  # of a report, where each more is one more test
-DEFAULT_TOP_NS = (DEFAULT_TOP_N,)
 PLANNED_KS = (3, 5, 8)  # that a plan considers
 
 
