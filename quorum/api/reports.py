@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Unpack, overload
 
 from quorum.answers.policy import Policy
-from quorum.api.reading_flags import reading_flags
+from quorum.api.options import reading_flags
 from quorum.api.sample_data import (
     GradedSamples,
     SampleData,

@@ -106,7 +106,7 @@ def _advised(error: InputError | None) -> list[tuple[str, ...]]:
 
 def _check_that_advice_fits_all(paths: Sequence[Path], args: argparse.Namespace) -> None:
     """Options apply to all runs. If only some need them, raise InputError with commands that read one alone."""
-    from quorum.api.reading_flags import reading_flags
+    from quorum.api.options import reading_flags
     from quorum.api.sample_data import grade_samples
     from quorum.reranking.report.runs import report_file
     from quorum.samples.detection.trial import UnclearFile
