@@ -24,6 +24,7 @@ _GRADE = re.compile(
 _OTHER_FLAG = re.compile(
     r"format|maj|vot|consis|agree|any|pass(?:@|_at|_k)|best|length|trunc|extract(?:ed|ion)|pars|box|has_|validator"
 )
+_GROUP = re.compile(r"(?:^|_)(?:group|condition|treatment|experiment|arm|cohort)(?:_(?:label|name|type))?$")
 INVERTED = re.compile(r"incorrect|wrong")
 _CONTAINER = re.compile(r"(?:eval|check)[^.]*_(?:meta|info|stats|config)[^.]*|meta[^.]*")  # of all kinds of facts
 QUESTION = re.compile(r"question|problem|prompt|query|input|user|task|example|instruct|statement|^q$|问题|题目")
@@ -80,7 +81,9 @@ def is_flag(column: Column) -> bool:
 
 def can_be_grades(column: Column) -> bool:
     """Whether each sample has one of a few values, and the name does not say that they are about something else."""
-    if column.is_named(_OTHER_FLAG) or not (column.filled and column.is_scalar and column.is_per_sample):
+    if column.is_named(_OTHER_FLAG) or column.is_named(_GROUP):
+        return False
+    if not (column.filled and column.is_scalar and column.is_per_sample):
         return False
     return column.has_grades or column.has_yes_or_no or has_few_values(column)
 

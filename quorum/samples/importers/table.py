@@ -9,7 +9,8 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, ConfigDict, model_validator
 
-from quorum.answers import cluster, extract_answer
+from quorum.answers import extract_answer
+from quorum.answers.extract import joined_reference
 from quorum.answers.finding.endings import has_open_brace
 from quorum.answers.finding.phrases import value_in_sentence
 from quorum.answers.finding.thinking import without_prompt
@@ -45,7 +46,6 @@ DATA_SETS = ("dataset", "data_source", "dataset_name", "benchmark", "subset", "t
 _IMAGES = ("image", "images", "image_path", "image_file", "image_url", "img", "img_path")
 CONTEXTS = (*_IMAGES, "table", "passage", "context")
 UNNUMBERED = 100_000  # first number of samples that lack one in a table with numbers, as failed requests do
-MAX_PART = 100  # characters of an answer in a list
 _WORDS = re.compile(r"[A-Za-z]{2,30}(?:[ -][A-Za-z]{2,30})?")
 _MARKED = re.compile(r"\s*(?:####|<answer>|(?:the |my |final )*answer\b|A:)", re.IGNORECASE)
 
@@ -57,10 +57,8 @@ def as_text(value: object) -> object:
     if isinstance(value, list) and len(value) == 2 and isinstance(value[0], str) and isinstance(value[1], list | None):
         return value[0]  # a text with its value, as in TheoremQA
     if isinstance(value, list) and value and all(isinstance(part, str | int | float) for part in value):
-        texts = [str(as_text(part)) for part in value]
-        if len(set(texts)) == 1 or (max(map(len, texts)) <= MAX_PART and not any(cluster(texts[:MAX_PART]))):
-            return texts[0]
-        return ", ".join(texts) if isinstance(value[0], str) else f"[{', '.join(texts)}]"
+        parts = [int(part) if isinstance(part, float) and part.is_integer() else part for part in value]
+        return joined_reference(parts)
     if isinstance(value, float) and math.isnan(value):
         return None
     return str(value) if isinstance(value, bool) else number_as_text(value)

@@ -223,3 +223,20 @@ def test_references_bring_their_questions(save, own):
     asked = [{"id": "q", "question": "What is 7 * 8?\n(A) 15\n(B) 56\n(C) 63\n(D) 30", "answer": "B"}]
     rows = [{"id": "q", **own, "response": f"The answer is {answer}."} for answer in ("(B)", "56", "63", "B")]
     assert figures(save(rows), references=save(asked, "problems.jsonl")) == ({4}, 0.75)
+
+
+@pytest.mark.parametrize(
+    ("name", "is_grade"),
+    [
+        *((name, False) for name in ("group", "group_label", "condition", "experiment_arm", "treatment")),
+        *((name, True) for name in ("label", "verdict", "status", "outcome", "grade", "judgement", "evaluation")),
+        *((name, True) for name in ("harmless_check", "experiment_result", "treatment_correct")),
+    ],
+)
+def test_the_group_of_an_experiment_is_no_grade(save, name, is_grade):
+    records = [
+        {"question": question, "gold": gold, "response": each, name: group}
+        for question, gold, given in problems()
+        for each, group in zip(texts(given), ("correct", "wrong", "neutral"), strict=False)
+    ]
+    assert any("disagrees" in note for note in grade_samples(save(records)).counts.notes) == is_grade
