@@ -42,4 +42,5 @@ STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s --retries=3 \
     CMD ["python", "-c", "import os, urllib.request as u; u.urlopen(f'http://127.0.0.1:{os.environ[\"QUORUM_SERVE_PORT\"]}/livez', timeout=2)"]
 # Set QUORUM_SERVE_KEYS: other machines can reach the server, so by default it does not start without API keys.
+# Name a model with --generator, or the server only reranks.
 ENTRYPOINT ["quorum", "serve"]

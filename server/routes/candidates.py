@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping
+from statistics import fmean
 from typing import Annotated, Any, Literal, Self
 
 import fastapi
@@ -239,10 +240,16 @@ def _is_quick(body: RerankRequest) -> bool:
 
 async def _sort_by_score(service: Service, request: Request, body: TeiRerankRequest) -> Response:
     scored = await service.score(request, [{"question": body.query, "solutions": body.texts}])
-    rows = [{"index": i, "score": score or 0.0} for i, score in enumerate(scored["scores"])]
+    rows = [{"index": i, "score": score} for i, score in enumerate(_with_neutral(scored["scores"]))]
     if body.return_text:
         rows = [{**row, "text": text} for row, text in zip(rows, body.texts, strict=True)]
     return json_response(sorted(rows, key=lambda row: -row["score"]))
+
+
+def _with_neutral(scores: list[float | None]) -> list[float]:
+    """For a format that needs a number for each text: a missing score counts as the mean of the others."""
+    mean = fmean([score for score in scores if score is not None] or [0.0])
+    return [mean if score is None else score for score in scores]
 
 
 _BEFORE, _BETWEEN = solution_prompt("\n\n").split("\n\n")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from quorum.server.routes.candidates import _split
+from quorum.server.routes.candidates import _split, _with_neutral
 
 QUESTION, SOLUTION = "What is 3 + 4?", "3 + 4 = 7\n#### 7"
 TEMPLATES = {
@@ -37,3 +37,8 @@ def test_finds_question_and_solution(name: str, instruction: str, has_prompt: bo
 
 def test_the_tokenizer_may_put_a_token_before_the_prompt() -> None:
     assert _split(f"<s>Q: {QUESTION}{SOLUTION}</s>", f"Q: {QUESTION}") == (f"Q: {QUESTION}", SOLUTION)
+
+
+def test_a_text_without_a_score_is_not_ranked_last() -> None:
+    assert _with_neutral([0.75, None, 0.0]) == [0.75, 0.375, 0.0]
+    assert _with_neutral([None]) == [0.0]
