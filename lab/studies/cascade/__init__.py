@@ -1,1 +1,0 @@
-"""Does the cascade answer sooner than solutions in words, and as well? See README.md."""
