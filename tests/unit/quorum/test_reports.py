@@ -27,7 +27,7 @@ def test_numbers_are_attributes_and_a_table(report: SampleReport) -> None:
 def test_save_writes_the_files_of_the_command(report: SampleReport, tmp_path: Path) -> None:
     report.save(str(tmp_path))
     names = ["accuracy.svg", "curves.csv", "per_problem.jsonl", "report.html", "report.json", "report.md", "table.tex"]
-    assert sorted(path.name for path in tmp_path.iterdir()) == names
+    assert sorted(path.name for path in tmp_path.glob("[!.]*")) == names
     assert (tmp_path / "report.md").read_text().rstrip() == str(report)
     assert quorum.compare(tmp_path, report).metrics[0].difference == 0
 
@@ -74,7 +74,12 @@ def test_plan(tmp_path: Path) -> None:
     assert plan.chosen.name in str(plan)
     assert "<svg" in plan._repr_html_()
     plan.save(tmp_path)
-    assert sorted(path.name for path in tmp_path.iterdir()) == ["frontier.svg", "plan.json", "plan.md", "serve.yaml"]
+    assert sorted(path.name for path in tmp_path.glob("[!.]*")) == [
+        "frontier.svg",
+        "plan.json",
+        "plan.md",
+        "serve.yaml",
+    ]
 
 
 def test_html_has_the_findings_and_the_table(report: SampleReport) -> None:

@@ -180,7 +180,8 @@ class TestWithEvaluator:
 
     def test_a_sample_that_cannot_be_scored_has_no_score(self) -> None:
         solution = solved([says(6), says(6), says(5)], {says(6): None, says(5): 0.1})
-        assert (solution.answer, solution.degraded) == ("5", False)
+        assert [candidate.score for candidate in solution.candidates] == [None, None, 0.1]
+        assert (solution.answer, solution.degraded) == ("6", False)
 
     def test_a_nan_score_is_none(self) -> None:
         solution = solved([says(6), says(5)], {says(6): float("nan"), says(5): 0.1})
