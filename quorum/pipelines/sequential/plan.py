@@ -7,17 +7,8 @@ from quorum.generator.ssft.recipe import SsftRecipe
 from quorum.pipelines.model_stages import StageRecipe, samples_stage, scores_stage, training_stage
 from quorum.pipelines.sections import SamplesSection
 from quorum.pipelines.sequential.base_model import prompted
-from quorum.pipelines.sequential.chain import (
-    calibration_stage,
-    correct_stage,
-    found_source,
-    found_stage,
-)
-from quorum.pipelines.sequential.choice import (
-    choice_stage,
-    choosing_samples,
-    validation_stage,
-)
+from quorum.pipelines.sequential.chain import calibration_stage, correct_stage, found_source, found_stage
+from quorum.pipelines.sequential.choice import choice_stage, choosing_samples, validation_stage
 from quorum.pipelines.sequential.comparison import (
     BASE,
     CHOICE,

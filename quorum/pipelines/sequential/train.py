@@ -9,12 +9,7 @@ from quorum.models.model_folder import read_card
 from quorum.pipelines.checks import say_once
 from quorum.pipelines.model_stages import place_model
 from quorum.pipelines.sequential.base_model import with_base_prompt
-from quorum.pipelines.sequential.chain import (
-    CALIBRATION,
-    TOO_FEW,
-    place_calibration,
-    used_problems,
-)
+from quorum.pipelines.sequential.chain import CALIBRATION, TOO_FEW, place_calibration, used_problems
 from quorum.pipelines.sequential.checks import check_sequence
 from quorum.pipelines.sequential.choice import (
     NO_VALIDATION,
@@ -23,13 +18,7 @@ from quorum.pipelines.sequential.choice import (
     finished_without_choice,
     validation_accuracy,
 )
-from quorum.pipelines.sequential.comparison import (
-    BASE,
-    CHOICE,
-    COMPARISON,
-    CONTROL,
-    SEQUENCE,
-)
+from quorum.pipelines.sequential.comparison import BASE, CHOICE, COMPARISON, CONTROL, SEQUENCE
 from quorum.pipelines.sequential.plan import EVALUATOR, sequential_stages
 from quorum.pipelines.sequential.recipe import GENERATOR, SequentialRecipe
 from quorum.pipelines.stages import StageResult, run_stages, start_pipeline
