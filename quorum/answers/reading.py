@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from quorum.answers.comparing.asked import as_shown
-from quorum.answers.comparing.choices import has_choices
+from quorum.answers.comparing.choices import as_choice, closing_choice, ends_with_choice, has_choices
 from quorum.answers.finding.boxes import is_empty_box
 from quorum.answers.finding.calculations import with_calculation
 from quorum.answers.finding.endings import CLOSING_TAG, Ending, end_of_solution, ending, is_broken
@@ -173,7 +173,10 @@ class _Sample:
         statement, solution, is_closed = find_answer(own)
         is_closed = is_closed or own != self.solution
         is_marked = statement is not None and statement.certain
-        has_ended = is_cut_off is False or is_closed
+        letter = closing_choice(solution, problem)
+        if letter and not (is_marked and statement and as_choice(statement.answer, problem, None)):
+            return Reading(letter, is_marked=True, has_reasoning=bool(self.closed))
+        has_ended = is_cut_off is False or is_closed or ends_with_choice(solution, problem)
         end = None if has_ended or CLOSING_TAG.search(own[-40:]) else ending(solution)
         if end == "broken":
             return self._in_doubt(self._cut_off(), end)

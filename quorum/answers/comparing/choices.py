@@ -37,6 +37,11 @@ _BEFORE_VALUE = re.compile(
 # `(C) 42` and `C. Paris`, but not `(A) and (B)`
 _WITH_LETTER = re.compile(r"\(?(?P<letter>[A-K]|(?<=\()[a-d])[.:)]\s+(?!(?:and|or)\b|.*(?:[A-K]|\([a-e])\))\S")
 _NAMED_VALUE = re.compile(r"\((?P<letter>[A-K])\)\s+(?!(?:and|or)\b|.*[A-K]\))(?P<value>\S.{0,200})")
+_CHOICE_LINE = re.compile(
+    r"(?i:[#> ]*(?:(?:final |my |best )?(?:conclusion|choice|option|selection|result|decision|verdict) ?[:：]? "
+    r"|(?:so|thus|therefore|hence)[,:]? )?(?:option |choice )?)"
+    r"[(\[]?(?P<letter>[A-K])(?:[)\].]{0,2}|[).:] (?P<text>.+))"
+)
 _SEVERAL = re.compile(r"\(?[A-K]\)?(?:(?:\s?(?:[,;&]|\band\b))*\s?\(?[A-K]\)?)+")  # `A, C and D`, `ACD`
 
 
@@ -61,6 +66,31 @@ def as_choice(answer: str, problem: str, expected: str | None) -> str | None:
 def has_choices(problem: str) -> bool:
     """Whether a problem lists choices, such as `(A) 3`."""
     return bool(_choices(problem))
+
+
+def closing_choice(solution: str, problem: str) -> str | None:
+    """The letter in a last line that only names a choice: `C`, "Conclusion: C", or the choice as the problem has it."""
+    choices = choice_texts(problem)
+    if not choices:
+        return None
+    *earlier, last = solution[-2 * _LONGEST_VALUE :].strip().split("\n")
+    found = _CHOICE_LINE.fullmatch(last.replace("*", "").strip())
+    if found is None or found["letter"] not in choices:
+        return None
+    if earlier and (_LABEL.search(earlier[-1].lstrip("- ")[:8]) or len(earlier[-1].strip()) == 1):
+        return None  # the end of a list of all choices
+    is_whole = not found["text"] or _spelled(found["text"]) == _spelled(choices[found["letter"]])
+    return found["letter"] if is_whole else None
+
+
+def ends_with_choice(solution: str, problem: str) -> bool:
+    """Whether a text ends with the words of a choice, and so is complete without a full stop."""
+    texts = [text for text in choice_texts(problem).values() if " " in text]
+    return bool(texts) and _spelled(solution[-_LONGEST_VALUE:]).endswith(tuple(map(_spelled, texts)))
+
+
+def _spelled(text: str) -> str:
+    return " ".join(text.casefold().split()).strip(' .*"')
 
 
 @lru_cache(maxsize=4_096)

@@ -9,7 +9,7 @@ from quorum.answers.languages import question_words
 Ending: TypeAlias = Literal["whole", "open", "broken"]
 
 _SPECIAL_TOKEN = re.compile(
-    r"<(?:\|(?:im_start|im_end|endoftext|end_of_text|eot_id|eom_id|end|return|user|start_header_id)\|"
+    r"<(?:\|(?:im_start|im_end|endoftext|end_of_text|eot_id|eom_id|end_of_msg|close|end|return|user|start_header_id)\|"
     r"|/s|eos|(?:start|end)_of_turn|\|turn|turn\||｜(?:end▁of▁sentence|User)｜)>"
 )
 _NEXT_QUESTION = re.compile(

@@ -9,6 +9,7 @@ from quorum.answers.finding.bare import is_bare_answer
 from quorum.answers.finding.boxes import Box, find_boxes, find_tags
 from quorum.answers.finding.conclusion import last_value, repeated_result
 from quorum.answers.finding.endings import end_of_solution
+from quorum.answers.finding.number_words import with_signs_and_fractions
 from quorum.answers.finding.phrases import first_form, value_in_sentence
 from quorum.answers.finding.question import numbers_in
 from quorum.answers.finding.statements import Statement, find_markers, find_statements
@@ -204,7 +205,7 @@ def _without_confidences(text: str, found: list[Statement]) -> tuple[str, list[S
 def _plain(text: str) -> str:
     """The text with decimal points and English "and", and without annotations, horizontal rules and HTML."""
     text = with_english_joiners(in_english_style(_ANNOTATION.sub("", text) if "<<" in text else text))
-    text = without_scale_words(text)
+    text = with_signs_and_fractions(without_scale_words(text))
     text = _RULE.sub("", text) if any(map(text.__contains__, _RULES)) else text
     return _FORMATTING.sub("", text) if "</" in text else text
 

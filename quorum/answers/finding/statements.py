@@ -107,6 +107,15 @@ _FILLER = re.compile(
 )
 # A block of Python that is more than a value
 _PROGRAM = re.compile(r"[\s:：*_]{0,12}```py\w{0,5}[ \t\r]{0,8}\n(?:print\(|[^\n]*+\n(?!\s{0,8}```))")
+_ITEM_MARK = re.compile(
+    r"[ \t\r:：*_]{0,12}(?:\n\s{0,12}(?:[-–•+]|1[.)](?!(?s:.*)\n\s{0,8}2[.)]\s))[ \t]+(?=\S)"
+    r"|[-–•][ \t]+(?=\*\*|(?i:yes|no|true|false)\b)|•)"
+)
+_BULLETS = re.compile(r"(?s:.)??[ \t\r:：*_]{0,12}((?:\n\s{0,12}[-–•*][ \t][^\n]{1,200}){2,20})")
+_PLACEHOLDER = re.compile(
+    r"[\s:：*_]{0,12}< ?((?:[-$\\]{0,3}\d|\\[a-z])(?:[^<>,=\n]|,\d{3}){0,60}|(?i:yes|no|true|false)|[A-K]) ?>"
+    r"(?![ \t]*[\d$\\])"
+)
 _NUMBER_STARTS = frozenset("0123456789$-\\")
 _DENIAL = re.compile(r"(?:not|never|neither|n't|no longer)\b", re.IGNORECASE)
 # Remarks about an answer: "a 2-digit number", "100% correct"
@@ -287,6 +296,9 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
         return None
     if _PROGRAM.match(payload):
         return None
+    if listed := _listed_values(text[marker.end - 1] + payload):
+        return _Read(listed)
+    payload = _without_marks(payload, opens_line=text[marker.end - 1] == "\n")
     filler = _FILLER.match(payload)
     payload = payload[filler.end() :] if filler else payload
     if marker.kind == "colon" and "?" in payload[:80] and (question := _OWN_QUESTION.match(payload)):
@@ -318,6 +330,24 @@ def _read(text: str, marker: Marker, *, floor: int, ceiling: int) -> _Read | Non
     if marker.kind in ("letter", "roots", "of", "mathematics") or value is not None:
         return None
     return _read_prose(text, marker, payload)
+
+
+def _listed_values(payload: str) -> str | None:
+    """The values of two or more bullet points, if these are nothing else."""
+    bullets = _BULLETS.match(payload)
+    lines = [line.strip()[1:].strip(" *.") for line in bullets[1].strip().splitlines()] if bullets else []
+    values = [value.content for line in lines if (value := read_value(line)) and value.end == len(line)]
+    return ", ".join(values) if values and len(values) == len(lines) else None
+
+
+def _without_marks(payload: str, *, opens_line: bool) -> str:
+    """Remove the mark of a list item, which is no sign or number, and the brackets of a placeholder: `<48>`."""
+    padded = "\n" + payload if opens_line else payload
+    if mark := _ITEM_MARK.match(padded):
+        payload = padded[mark.end() :]
+    if placeholder := _PLACEHOLDER.match(payload):
+        return placeholder[1] + payload[placeholder.end() :]
+    return payload
 
 
 def _announces_label(text: str, marker: Marker, payload: str) -> bool:

@@ -9,14 +9,16 @@ MARKER_REACH = 40  # characters at the end of a prompt that are searched for a m
 
 # Reasoning runs to 200,000 characters. A pattern is fast on those only if it begins with one fixed character, so the
 # markers in angle brackets have a pattern, and the others are searched as plain text.
+_TAGS = "(?i:think|thinking|thought|seed:think|mm:think|reasoning|scratchpad)"
 _OPENS = re.compile(
-    r"<(?:(?i:think|thinking|thought|seed:think)>|\|begin_of_thought\|>|\|channel\|>analysis(?:<\|message\|>)?"
+    rf"<(?:{_TAGS}>|\|open\|>think<\|sep\|>|\|begin_of_thought\|>|\|channel\|>analysis(?:<\|message\|>)?"
     r"|\|channel>thought|\|START_THINKING\|>)"
 )
 _CLOSES = re.compile(
-    r"<(?:/(?i:think|thinking|thought|seed:think)>|\|end_of_thought\|>|\|channel\|>final(?:<\|message\|>)?"
-    r"|channel\|>|\|END_THINKING\|>|\|im_start\|>answer\b)"
+    rf"<(?:/{_TAGS}>|\|end_of_thought\|>|\|channel\|>final(?:<\|message\|>)?"
+    r"|channel\|>|\|END_THINKING\|>|\|im_start\|>answer\b|\|(?:close\|>think|open\|>response)<\|sep\|>)"
 )
+_EXPLANATION_END = "</reasoning>"
 _PLAIN_OPENS = ("[THINK]", "◁think▷")
 _PLAIN_CLOSES = ("[/THINK]", "◁/think▷", "assistantfinal")
 # The channels of gpt-oss, decoded without special tokens: "analysisWe add them.assistantfinalIt is 5."
@@ -81,11 +83,15 @@ _TAIL = 4_000  # characters; most solutions after reasoning are shorter
 def solution_span(text: str) -> tuple[int, int]:
     """Where the solution is: after the last closed block of reasoning, and before one that never closes.
 
-    An answer tag at the very end also closes a block.
+    An answer tag at the very end also closes a block. Prompts also ask for `<reasoning>` as an explanation, so a closed
+    one that ends the text leaves the answer before it, or is itself the solution.
     """
     start = _last_close(text, max(0, len(text) - _TAIL)) or (_last_close(text, 0) if len(text) > _TAIL else 0)
     if start == 0 and _BARE_CHANNEL.match(text):
         return 0, 0
+    if text.endswith(_EXPLANATION_END, 0, start) and not text[start:].strip():
+        opening = text.rfind("<reasoning>")
+        return 0, opening if opening > 0 and text[:opening].strip() else len(text)
     opened = _OPENS.search(text, start)
     end = opened.start() if opened else len(text)
     for marker in _PLAIN_OPENS:
