@@ -10,6 +10,7 @@ from quorum.answers.finding.boxes import ANSWER_TAG, find_boxes
 from quorum.answers.finding.calculations import miscalculates
 from quorum.answers.finding.thinking import final_marker, opens_thinking, split_thinking, without_thinking
 from quorum.answers.parsing.notations import as_in, asked_base
+from quorum.answers.patterns import regex
 from quorum.answers.policy import Policy
 from quorum.answers.reading import read_sample
 
@@ -26,15 +27,15 @@ __all__ = [
     "without_thinking",
 ]
 
-_PROSE_WORD = re.compile(r"(?<![\\A-Za-z])[A-Za-z]{2,}")  # not a LaTeX command
+_PROSE_WORD = regex(r"(?<![\\A-Za-z])[A-Za-z]{2,}")  # not a LaTeX command
 _SOLUTION_WORDS = 3  # at least
 _MAX_PART = 100  # characters of an answer in a list
 _MARKS = ("####", "\\boxed", "\\fbox", "\nA: ")
-_STATED = re.compile(r"(?:\b[Tt]he (?:final )?answer is\b|\bAnswer:)[^\n]{1,200}\s*\Z")
-_EXPLAINED = re.compile(
+_STATED = regex(r"(?:\b[Tt]he (?:final )?answer is\b|\bAnswer:)[^\n]{1,200}\s*\Z")
+_EXPLAINED = regex(
     r"(-?\$?\d[\d,]*(?:[./]\d+)?%?)\.? \((?:[Uu]sing|[Bb]ecause|[Ss]ince|[Bb]y|[Ff]rom)\b.*\)\.?", re.DOTALL
 )
-_WRAPPED = re.compile(r"""#{1,3}\s*([^#\s].*)|\[(["'])([^"',]+)\2\]""")  # a title, or a list of one text
+_WRAPPED = regex(r"""#{1,3}\s*([^#\s].*)|\[(["'])([^"',]+)\2\]""")  # a title, or a list of one text
 
 
 def extract_answer(text: str, *, problem: str | None = None, last_number: bool = True) -> str | None:

@@ -7,13 +7,13 @@ Exception
 └── Inaccurate     the working precision is too low to certify the value
 """
 
-import re
 from dataclasses import asdict, dataclass
 from typing import Literal, get_args
 
+from quorum.answers.patterns import regex
 from quorum.errors import InputError
 
-_TOLERANCE = re.compile(r"((?:[0-9]{1,20}\.?[0-9]{0,20}|\.[0-9]{1,20})(?:[eE][-+]?[0-9]{1,2})?) ?(%?)")
+_TOLERANCE = regex(r"((?:[0-9]{1,20}\.?[0-9]{0,20}|\.[0-9]{1,20})(?:[eE][-+]?[0-9]{1,2})?) ?(%?)")
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,6 +23,7 @@ from quorum.answers.parsing.names import is_name, items, sides
 from quorum.answers.parsing.notations import as_in, asked_base, in_base
 from quorum.answers.parsing.scales import scales_in
 from quorum.answers.parsing.units import moment_key
+from quorum.answers.patterns import regex
 from quorum.answers.policy import Policy
 
 _MAX_REWRITTEN = 500  # characters
@@ -43,7 +44,7 @@ def as_asked(answer: str, problem: str, *, expected: str | None = None) -> str:
     return asked + IN_ORDER if _MAY_BE_LIST.search(asked) and asks_order(problem) and _is_list(asked) else asked
 
 
-_MAY_BE_LIST = re.compile(r"[,;，、；]|\b(?:and|or)\b")
+_MAY_BE_LIST = regex(r"[,;，、；]|\b(?:and|or)\b")
 
 
 def _is_list(answer: str) -> bool:
@@ -117,18 +118,16 @@ def _in_asked_form(answer: str, problem: str, expected: str | None) -> str:
     )
 
 
-_LIKE_THOUSANDS = re.compile(r"-?\d{1,3}(?:,[1-9]\d\d)+")
+_LIKE_THOUSANDS = regex(r"-?\d{1,3}(?:,[1-9]\d\d)+")
 _UNDECIDED = "= ?"  # no grammar reads an answer that ends so
-_WORD = re.compile(
-    r"\$?(?:\\(?:text|math)[a-z]*\{)?(?!(?i:yes|no|true|false)\b)([A-Za-z][A-Za-z ]{0,40}[A-Za-z])\}?\$?"
-)
-_ASKS_LETTERS = re.compile(
+_WORD = regex(r"\$?(?:\\(?:text|math)[a-z]*\{)?(?!(?i:yes|no|true|false)\b)([A-Za-z][A-Za-z ]{0,40}[A-Za-z])\}?\$?")
+_ASKS_LETTERS = regex(
     r"\A(?!.*\bproduct of\b).*\b(?:concatenat|anagram|(?:en|de)(?:cod|crypt)|letters of\b)", re.IGNORECASE | re.DOTALL
 )
 
 
-_ONE_POINT = re.compile(r"(?<![\d.,])[1-9]\d{0,2}\.\d\d[1-9](?![.,]?\d)")
-_SHOWS_SEPARATORS = re.compile(r"\d,\d|\d\.\d{3}(?!\d)")
+_ONE_POINT = regex(r"(?<![\d.,])[1-9]\d{0,2}\.\d\d[1-9](?![.,]?\d)")
+_SHOWS_SEPARATORS = regex(r"\d,\d|\d\.\d{3}(?!\d)")
 
 
 def _with_separators_decided(answer: str, problem: str, expected: str | None) -> str:
@@ -144,13 +143,13 @@ def _with_separators_decided(answer: str, problem: str, expected: str | None) ->
     return answer if key_of(answer) == key_of(as_in(expected, problem)) else converted
 
 
-_ASKS_ROUNDED = re.compile(
+_ASKS_ROUNDED = regex(
     r"\b(?:approximat|(?<!\ban )estimate|(?<!repeating )decimal|significant (?:fig|dig)|(?<!\bis the )nearest"
     r"|rounded\b|round(?=[.,)]|\Z| (?:to|off|up|down|your|the|it|this|that|each|all|any|answers?|results?|final)\b"
     r"| \W?\d))",
     re.IGNORECASE,
 )
-_NO_ROUNDING = re.compile(
+_NO_ROUNDING = regex(
     r"(?:\bnot|n['’]t|\bwithout) (?:\w+ ){0,2}(?:round|decimal|approximat)(?![^.]*(?:intermediate|until))"
     r"|\b(?:first|second|third|next|last|final|each|a) round\b"
     r"|\bdistance\b[^.?]{0,60}\bto the nearest (?:corner|point)",
@@ -163,7 +162,7 @@ def asks_rounded(problem: str) -> bool:
     return _ASKS_ROUNDED.search(_NO_ROUNDING.sub(" ", problem)) is not None
 
 
-_APPROXIMATELY = re.compile(r"(?:≈|\\approx)(?=[^=,]*\Z)")
+_APPROXIMATELY = regex(r"(?:≈|\\approx)(?=[^=,]*\Z)")
 
 
 def _as_rounded(answer: str, problem: str, expected: str) -> str:
@@ -174,11 +173,9 @@ def _as_rounded(answer: str, problem: str, expected: str) -> str:
     return own if asks_rounded(problem) else expected if key_of(own) == key_of(wanted) else answer
 
 
-_CODE_LIST = re.compile(r"\[([^][()]+,[^][()]+)\]")
-_ASKS_INTERVAL = re.compile(
-    r"interval|range|domain|inequal|creasing|\b(?:all|set)\b|[<>≤≥]|\\[lg]eq?\b|[范区域集]", re.I
-)
-_ASKS_ANY_ORDER = re.compile(
+_CODE_LIST = regex(r"\[([^][()]+,[^][()]+)\]")
+_ASKS_INTERVAL = regex(r"interval|range|domain|inequal|creasing|\b(?:all|set)\b|[<>≤≥]|\\[lg]eq?\b|[范区域集]", re.I)
+_ASKS_ANY_ORDER = regex(
     r"\A(?!.*(?:order|sort|respectiv)).*\b(?:factors|divisors|roots|zeros|primes?|possible)\b", re.I
 )
 
@@ -203,8 +200,8 @@ def _is_no_interval(ends: str) -> bool:
     return float(numbers[1]) >= float(numbers[2]) if numbers else ends.count(",") > 1
 
 
-_SCALED = re.compile(r"(?:\\?\$)?(-?[\d.]+)(?:\s|\\[, ]|\\text\{)+(thousand|million|billion)\b[A-Za-z }]*")
-_SMALL = re.compile(r"-?\d{1,3}(?:\.\d+)?")
+_SCALED = regex(r"(?:\\?\$)?(-?[\d.]+)(?:\s|\\[, ]|\\text\{)+(thousand|million|billion)\b[A-Za-z }]*")
+_SMALL = regex(r"-?\d{1,3}(?:\.\d+)?")
 
 
 def _differs_by_scale(answer: str, problem: str, expected: str) -> bool:
@@ -220,9 +217,9 @@ def _in_scale_of(answer: str, problem: str, expected: str) -> str:
     return found[1] if found and re.search(rf"\d {found[2]}|\bin \W?{found[2]}", problem) else answer
 
 
-_NUMBER_OR_SIGN = re.compile(r"[-+]?[\d.]+|[-+]")
-_CALL = re.compile(r"\s*([a-z]|\\[A-Za-z]+)\s*(?:\\left)?\((?![^()]*(?<![A-Za-z\\])\1)[^()]*\)\s*")  # not x(x + 1)
-_HAS_ARGUMENTS = re.compile(r"[(\[]|\\(?:lim|int|sum|prod)")
+_NUMBER_OR_SIGN = regex(r"[-+]?[\d.]+|[-+]")
+_CALL = regex(r"\s*([a-z]|\\[A-Za-z]+)\s*(?:\\left)?\((?![^()]*(?<![A-Za-z\\])\1)[^()]*\)\s*")  # not x(x + 1)
+_HAS_ARGUMENTS = regex(r"[(\[]|\\(?:lim|int|sum|prod)")
 
 
 def _with_name_decided(answer: str, expected: str) -> str:
@@ -243,8 +240,8 @@ def _with_name_decided(answer: str, expected: str) -> str:
     return name if len(lefts) > len({_NUMBER_OR_SIGN.sub("#", left) for left in lefts}) else answer
 
 
-_POINT = re.compile(r"[\s$]*[A-Z](?:'|_\d)?\s*((?:\\left)?\([^=]+[,;][^=]+\))[\s$.]*")
-_ASKS_POINT = re.compile(
+_POINT = regex(r"[\s$]*[A-Z](?:'|_\d)?\s*((?:\\left)?\([^=]+[,;][^=]+\))[\s$.]*")
+_ASKS_POINT = regex(
     r"\b(?:coordinates|reflect|rotate|point|pair|vector|focus|intercept|vertex|cent(?:er|re))\b|坐标", re.IGNORECASE
 )
 
@@ -255,12 +252,12 @@ def _as_point(answer: str, problem: str) -> str:
     return found[1] if found and len(items(answer)) == 1 and _ASKS_POINT.search(problem) else answer
 
 
-_ASKS = re.compile(
+_ASKS = regex(
     r"\b(?:find|compute|calculate|determine|evaluate|express|simplify|give|enter|what is|what's|"
     r"(?:value|maximum|minimum|length|measure|sum|product|ratio|quantity|expression)s?(?: of)?)\b[\s:,]*|求|则|计算",
     re.IGNORECASE,
 )
-_UNTIL_WORD = re.compile(r"(?:(?!\s[A-Za-z]{2,}\b(?<!sin|cos|tan|log)|[.,?;](?:\s|\Z))[^\n$\u3000-\uffef]){1,200}")
+_UNTIL_WORD = regex(r"(?:(?!\s[A-Za-z]{2,}\b(?<!sin|cos|tan|log)|[.,?;](?:\s|\Z))[^\n$\u3000-\uffef]){1,200}")
 
 
 def _tokens(formula: str) -> str:
@@ -302,8 +299,8 @@ def _without_asked_expression(answer: str, problem: str) -> str:
     return "=".join(right).strip() if is_asked and not (len(right) > 1 and len(items(answer)) > 1) else answer
 
 
-_TUPLE = re.compile(r"\(\s*((?:[A-Za-z]\s*,\s*)+[A-Za-z])\s*(?:\\right)?\)")
-_BARE_TUPLE = re.compile(r"[\s$]*(?:\\left)?\((?![^=]*=)")
+_TUPLE = regex(r"\(\s*((?:[A-Za-z]\s*,\s*)+[A-Za-z])\s*(?:\\right)?\)")
+_BARE_TUPLE = regex(r"[\s$]*(?:\\left)?\((?![^=]*=)")
 
 
 def _with_names(answer: str, problem: str, expected: str) -> str:
@@ -343,8 +340,8 @@ def _in_asked_order(answer: str, problem: str, expected: str | None) -> str:
     return ", ".join("(" + ", ".join(row[names.index(name)].strip() for name in order) + ")" for row in rows)
 
 
-_SCIENTIFIC = re.compile(r"(-?\d+)e([-+]\d)")
-_HAS_EULER = re.compile(
+_SCIENTIFIC = regex(r"(-?\d+)e([-+]\d)")
+_HAS_EULER = regex(
     r"(?<![A-Za-z'’.])(?:e|[xty]e)(?![A-Za-z])|\b(?:exp|ln|log|lim|sinh|cosh)\b|\\(?:int|sum|lim|log|prime)"
     r"|(?<![A-Za-z]{2})[fy]'(?!s\b)|integral|expected",
     re.I,
@@ -358,8 +355,8 @@ def _as_power_of_ten(answer: str, problem: str) -> str:
 
 
 _POSITIONS = "first second third fourth fifth sixth seventh eighth ninth tenth eleventh twelfth".split()
-_POSITION = re.compile(rf"(?:\\text\w*\{{)?(?:the )?({'|'.join(_POSITIONS)})(?: (\w+))?\}}?", re.IGNORECASE)
-_ASKS_POSITION = re.compile(r"\b(?:which|what) (term|position|place|rank|row|floor|day|week|year|round|step)\b", re.I)
+_POSITION = regex(rf"(?:\\text\w*\{{)?(?:the )?({'|'.join(_POSITIONS)})(?: (\w+))?\}}?", re.IGNORECASE)
+_ASKS_POSITION = regex(r"\b(?:which|what) (term|position|place|rank|row|floor|day|week|year|round|step)\b", re.I)
 
 
 def _as_position(answer: str, problem: str) -> str:
@@ -369,11 +366,9 @@ def _as_position(answer: str, problem: str) -> str:
     return str(_POSITIONS.index(found[1].lower()) + 1) if found and asked and found[2] in (None, asked[1]) else answer
 
 
-_LAST_LETTER = re.compile(
-    rf"(?<=[\d}}])(\s*)([{''.join(sorted(UNIT_LETTERS))}])(?=(?:\s*\^[\s{{]*\d+[\s}}]*)?[\s$.]*\Z)"
-)
+_LAST_LETTER = regex(rf"(?<=[\d}}])(\s*)([{''.join(sorted(UNIT_LETTERS))}])(?=(?:\s*\^[\s{{]*\d+[\s}}]*)?[\s$.]*\Z)")
 _UNIT_NAMES = {"m": "met(?:er|re)s", "g": "grams", "s": "seconds", "h": "hours", "L": "lit(?:er|re)s"}
-_NOT_VARIABLES = re.compile(r"\\(?:text\w*|mathrm|mbox|begin|end)\s*\{[^{}]*\}|\\[A-Za-z]+|[A-Za-z]{4,}")
+_NOT_VARIABLES = regex(r"\\(?:text\w*|mathrm|mbox|begin|end)\s*\{[^{}]*\}|\\[A-Za-z]+|[A-Za-z]{4,}")
 
 
 def _with_last_letter_decided(answer: str, problem: str) -> str:
@@ -391,11 +386,11 @@ def _with_last_letter_decided(answer: str, problem: str) -> str:
     return f"{answer[: found.start()]} {answer[found.start(2) :]}" if is_unit and not is_variable else answer
 
 
-_ASKS_TIME = re.compile(r"\b(?:what|which) (?:time|hour)\b|\btime of day\b", re.IGNORECASE)
-_HOUR = re.compile(r"\d{1,2}")
-_TWO_PARTS = re.compile(r"(\d{1,9})(?: to |:)(\d{1,9})")
-_ASKS_RATIO = re.compile(r"\b(?:ratio|odds)\b", re.IGNORECASE)
-_HALF_OF_DAY = re.compile(r"\\text\{\s*([ap]\.?m\.?)\}", re.IGNORECASE)
+_ASKS_TIME = regex(r"\b(?:what|which) (?:time|hour)\b|\btime of day\b", re.IGNORECASE)
+_HOUR = regex(r"\d{1,2}")
+_TWO_PARTS = regex(r"(\d{1,9})(?: to |:)(\d{1,9})")
+_ASKS_RATIO = regex(r"\b(?:ratio|odds)\b", re.IGNORECASE)
+_HALF_OF_DAY = regex(r"\\text\{\s*([ap]\.?m\.?)\}", re.IGNORECASE)
 
 
 def _as_ratio_or_time(answer: str, problem: str) -> str:
@@ -415,24 +410,22 @@ def _as_hour(answer: str, problem: str, expected: str) -> str:
     return str(hour if int(expected) > 12 else (hour - 1) % 12 + 1)
 
 
-_LETTERS = re.compile(
+_LETTERS = regex(
     r"\\(?:text\w*|math[a-z]+|operatorname|begin\{array\}|begin|end)\s*\{[^{}]*\}"
     r"|\\[A-Za-z]+|[a-z]{3,}|[A-Za-z](?:_\d)?"
 )
-_DEFINITION = re.compile(r"[\s$]*[A-Za-z]\s*(?:\\left)?\(\s*([a-z])\s*(?:\\right)?\)\s*=")
-_ASKS_FAMILY = re.compile(
+_DEFINITION = regex(r"[\s$]*[A-Za-z]\s*(?:\\left)?\(\s*([a-z])\s*(?:\\right)?\)\s*=")
+_ASKS_FAMILY = regex(
     r"general (?:solution|form)|differential equation|antiderivative|indefinite"
     r"|\\int(?!\s*(?:_|\\limits))|(?<![A-Za-z]{2})y\s*(?:'(?!s\b)|\^\{?\\prime)"
     r"|all (?:\w+ ){0,3}(?:functions|polynomials)",
     re.IGNORECASE,
 )
-_CONSTANT = re.compile(r"[ABCDKabck](?:_\d)?")
-_INDEX = re.compile(r"\s*_\s*(?:\{\s*(\d)\s*\}|(\d))")
-_NO_CONSTANT = re.compile(r"([A-Za-z](?:_\d)?)\s*(?:=|_(?!\d))")  # a name, or a sequence such as a_n
-_STEP = re.compile(r"floor|ceil|[⌊⌈]|\(\s*-\s*1\s*(?:\\right)?\)\s*\^")
-_DECLARED = re.compile(
-    r"(integers?|natural numbers?|reals?|real numbers?)\s+\$?([a-z](?:\$?(?:,|,? and)\s*\$?[a-z])*)\b"
-)
+_CONSTANT = regex(r"[ABCDKabck](?:_\d)?")
+_INDEX = regex(r"\s*_\s*(?:\{\s*(\d)\s*\}|(\d))")
+_NO_CONSTANT = regex(r"([A-Za-z](?:_\d)?)\s*(?:=|_(?!\d))")  # a name, or a sequence such as a_n
+_STEP = regex(r"floor|ceil|[⌊⌈]|\(\s*-\s*1\s*(?:\\right)?\)\s*\^")
+_DECLARED = regex(r"(integers?|natural numbers?|reals?|real numbers?)\s+\$?([a-z](?:\$?(?:,|,? and)\s*\$?[a-z])*)\b")
 
 
 def _renamed(answer: str, problem: str, expected: str) -> str:

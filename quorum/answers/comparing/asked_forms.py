@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 from flint import fmpq, fmpz
 
 from quorum.answers.parsing.shapes import Shape
+from quorum.answers.patterns import regex
 
 
 class AskedForm(NamedTuple):
@@ -135,22 +136,22 @@ FORMS = {
 }
 
 _REACH = 100  # characters before the words of a form
-_SENTENCE_END = re.compile(r"[.?!](?=\s|\Z)|[。？]")
-_ASKS = re.compile(
+_SENTENCE_END = regex(r"[.?!](?=\s|\Z)|[。？]")
+_ASKS = regex(
     r"\b(?:answers?|results?|what|how|which)\b|(?:^|[,:;$)] |\b(?:and|then|please) )\W*"
     r"(?:write|rewrite|express|give|find|state|enter|leave|put|convert|simplify|compute|calculate|determine|evaluate"
     r"|factori[sz]e|factor|expand|reduce|rationali[sz]e|complete)\b",
     re.MULTILINE,
 )
 # Before the words of a form, these make it a fact of the story or a method.
-_NOT_FOR_THE_ANSWER = re.compile(
+_NOT_FOR_THE_ANSWER = regex(
     r"(?:\b(?:is|are|was|were|been)(?: (?:already|now|an?|given|written|shown|expressed|listed|in|as))*"
     r"|\b(?:use|using|by|from)(?: (?:the|a|its|their|prime))*) \Z"
 )
-_DECLINED = re.compile(r"(?:\bnot|n['’]t|\bno need|\bwithout)(?! forget)(?: \w+){0,6} \Z")
-_MUST_BE = re.compile(r"\b(?:answers?|results?|what) (?:is|are) (?:\w+ ){0,2}\Z")
-_NO_PLAIN_WORDS = re.compile(r"[\d$]|[^\x00-\x7f’]")  # a formula, or another language
-_NEED_NOT = re.compile(r"\b(?:if you (?:like|wish|want)|or (?:as )?an? decimal|decimal or|optional)")
+_DECLINED = regex(r"(?:\bnot|n['’]t|\bno need|\bwithout)(?! forget)(?: \w+){0,6} \Z")
+_MUST_BE = regex(r"\b(?:answers?|results?|what) (?:is|are) (?:\w+ ){0,2}\Z")
+_NO_PLAIN_WORDS = regex(r"[\d$]|[^\x00-\x7f’]")  # a formula, or another language
+_NEED_NOT = regex(r"\b(?:if you (?:like|wish|want)|or (?:as )?an? decimal|decimal or|optional)")
 
 
 class _Mention(NamedTuple):

@@ -8,10 +8,11 @@ from functools import lru_cache
 from quorum.answers.comparing.keys import canonical
 from quorum.answers.comparing.order import asks_order
 from quorum.answers.parsing.cleaning import clean, tidy
+from quorum.answers.patterns import regex
 from quorum.answers.policy import Policy
 
 # `(A) 12`, `$\textbf{(A)}\ 12$`, `A) 12`, and at the start of a line `A. 12`, `A: 12` and `a) 12`
-_LABEL = re.compile(
+_LABEL = regex(
     r"(?:\\(?:text|textbf|textrm|mathrm|mathbf|mbox)\s?\{\s{0,2})?"
     r"(?:\((?P<bracketed>[A-K])\)|(?<![\w(])(?P<open>[A-K])\)|^[ \t*]{0,4}(?P<first>[A-K])[.:](?=\s)"
     r"|(?<![A-Za-z])(?:（(?P<wide>[A-K])）|(?P<chinese>[A-K])[．、])"
@@ -20,29 +21,27 @@ _LABEL = re.compile(
     re.MULTILINE,
 )
 # Two labels are more often parts of a problem, which ask something or take more words than a choice.
-_PART = re.compile(
+_PART = regex(
     r"[?？]|^\W*(?:find|compute|calculate|determine|show|prove|what|how|solve|evaluate|simplify|give)\b|求", re.I
 )
 _MAX_CHOICE_WORDS = 6
-_FIGURE = re.compile(r"\[asy\](?:[^\[]|\[(?!/?asy\]))*+\[/asy\]")  # its code is full of points such as (A)
+_FIGURE = regex(r"\[asy\](?:[^\[]|\[(?!/?asy\]))*+\[/asy\]")  # its code is full of points such as (A)
 _LONGEST_VALUE = 500  # characters
-_AFTER_VALUE = re.compile(r"(?:\\q{0,2}quad|\\\\|\\ |[\s$,;~*]|\\(?:text|textbf|mathrm)\s?\{\s{0,2}\Z)+\Z")
-_CHOSEN = re.compile(
-    r"(?:(?:[Oo]ption|[Cc]hoice) )?\(?(?P<letter>[A-K])(?:\)|(?=[.:]?\Z|[.:]\s))|\(?(?P<small>[a-j])\)"
-)
+_AFTER_VALUE = regex(r"(?:\\q{0,2}quad|\\\\|\\ |[\s$,;~*]|\\(?:text|textbf|mathrm)\s?\{\s{0,2}\Z)+\Z")
+_CHOSEN = regex(r"(?:(?:[Oo]ption|[Cc]hoice) )?\(?(?P<letter>[A-K])(?:\)|(?=[.:]?\Z|[.:]\s))|\(?(?P<small>[a-j])\)")
 # `C, 7`, `C (7)` and `C - 7`, but not `A, B or 7` and `C(7)`
-_BEFORE_VALUE = re.compile(
+_BEFORE_VALUE = regex(
     r"(?P<letter>[A-K])(?:\s?[,;:，、（]|[\s\\,~]+[-–—(\[])(?!.*(?<![\w°\\])(?<!circ )(?!(?P=letter))[A-K]\b)"
 )
 # `(C) 42` and `C. Paris`, but not `(A) and (B)`
-_WITH_LETTER = re.compile(r"\(?(?P<letter>[A-K]|(?<=\()[a-d])[.:)]\s+(?!(?:and|or)\b|.*(?:[A-K]|\([a-e])\))\S")
-_NAMED_VALUE = re.compile(r"\((?P<letter>[A-K])\)\s+(?!(?:and|or)\b|.*[A-K]\))(?P<value>\S.{0,200})")
-_CHOICE_LINE = re.compile(
+_WITH_LETTER = regex(r"\(?(?P<letter>[A-K]|(?<=\()[a-d])[.:)]\s+(?!(?:and|or)\b|.*(?:[A-K]|\([a-e])\))\S")
+_NAMED_VALUE = regex(r"\((?P<letter>[A-K])\)\s+(?!(?:and|or)\b|.*[A-K]\))(?P<value>\S.{0,200})")
+_CHOICE_LINE = regex(
     r"(?i:[#> ]*(?:(?:final |my |best )?(?:conclusion|choice|option|selection|result|decision|verdict) ?[:：]? "
     r"|(?:so|thus|therefore|hence)[,:]? )?(?:option |choice )?)"
     r"[(\[]?(?P<letter>[A-K])(?:[)\].]{0,2}|[).:] (?P<text>.+))"
 )
-_SEVERAL = re.compile(r"\(?[A-K]\)?(?:(?:\s?(?:[,;&]|\band\b))*\s?\(?[A-K]\)?)+")  # `A, C and D`, `ACD`
+_SEVERAL = regex(r"\(?[A-K]\)?(?:(?:\s?(?:[,;&]|\band\b))*\s?\(?[A-K]\)?)+")  # `A, C and D`, `ACD`
 
 
 def as_choice(answer: str, problem: str, expected: str | None) -> str | None:

@@ -16,53 +16,54 @@ from quorum.answers.parsing.nodes import Node
 from quorum.answers.parsing.notations import with_number
 from quorum.answers.parsing.scales import scales_in
 from quorum.answers.parsing.shapes import Shape, shape_of
+from quorum.answers.patterns import regex
 from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
 
 COPY = "a copy from the question"  # what such an answer is graded as
-FORMULA = re.compile(r"\$\$?([^$]+)\$|\\\((.{1,500}?)\\\)|\\\[(.{1,500}?)\\\]", re.DOTALL)
+FORMULA = regex(r"\$\$?([^$]+)\$|\\\((.{1,500}?)\\\)|\\\[(.{1,500}?)\\\]", re.DOTALL)
 
 _MAX_FORMULAS, _MAX_PROBLEM = 40, 4_000  # of a problem's formulas and characters, the last ones count
-_DECIMAL = re.compile(r"-?\$?[\d.,]+")
-_PROSE = re.compile(  # what separates formulas that have no delimiters
+_DECIMAL = regex(r"-?\$?[\d.,]+")
+_PROSE = regex(  # what separates formulas that have no delimiters
     r"(?<![\\A-Za-z])(?!(?:sqrt|sin|cos|tan|log|ln|pi|gcd|lcm)(?![a-z]))[A-Za-z]{2,}(?![\w^])(?<![xyz]{2})(?:['’]s)?"
     r"|[.,;:](?!\S)|[?\n$]|=\s*(?=[?？_]|\Z)|\S*[à-öø-ž]\S*|[\u0400-\u0fff\u3000-\ud7ff？，：]+"
 )
-_PRODUCT = re.compile(  # of variables beside a sign, as in `ab + 2ac`, which would otherwise be taken for words
+_PRODUCT = regex(  # of variables beside a sign, as in `ab + 2ac`, which would otherwise be taken for words
     r"(?:(?<=[-+(\d])|(?<=[-+] ))[a-dmnp-z]{2,3}(?![A-Za-z])(?<!and)"
     r"|(?<![\\A-Za-z])(?!(?:and|add|sum|was|by|as|at)\b)[a-dmnp-z]{2,3}(?= ?[-+])"
 )
-_LAYOUT = re.compile(r"\\(?:begin|end)\{(?:align|equation|gather|eqnarray)\w*\*?\}")
+_LAYOUT = regex(r"\\(?:begin|end)\{(?:align|equation|gather|eqnarray)\w*\*?\}")
 _OPERATORS = {
     "times": "*", "multiplied by": "*", "plus": "+", "minus": "-", "divided by": "/", "squared": "^2", "cubed": "^3",
     "to the power of": "^", "factorial": "!", "square root of": r"\sqrt",
 }  # fmt: skip
-_OPERATOR = re.compile(rf"(?<!\\)\b(?:{'|'.join(_OPERATORS)})\b")
-_NOTATION = re.compile(r"(?<=[\dA-F)])_\{?(?!10\b)(\d+)|\\(overline)\{?\d")  # a base, or a repeating decimal
-_NUMERAL = re.compile(r"\.\d*\\overline\{?\d+|(?<![\w.])(?<!_\{)(?=[A-F]*\d|[A-F]+_)[\dA-F]++(?!\.\d*\\overline)")
-_ASKS_WHICH = re.compile(
+_OPERATOR = regex(rf"(?<!\\)\b(?:{'|'.join(_OPERATORS)})\b")
+_NOTATION = regex(r"(?<=[\dA-F)])_\{?(?!10\b)(\d+)|\\(overline)\{?\d")  # a base, or a repeating decimal
+_NUMERAL = regex(r"\.\d*\\overline\{?\d+|(?<![\w.])(?<!_\{)(?=[A-F]*\d|[A-F]+_)[\dA-F]++(?!\.\d*\\overline)")
+_ASKS_WHICH = regex(
     r"\bwhich (?:\w+ )?(?:is|of)\b[^.?]{0,200}\b(?:larg|small|great|bigg|le[as]s)|\bwho has (?:more|less|fewer)\b"
     r"|\bthe (?:maximum|minimum|(?:larg|small|great)(?:er|est)|least) of\b",
     re.IGNORECASE,
 )
-_CONVERTS = re.compile(
+_CONVERTS = regex(
     r"\b(?:(?:re)?write|express|convert|change|turn)\b(?! down| (?:\w+ ){1,2}answer)(?:[^.?]|\.[\d\\]){0,200}?"
     r"\b(?:as|to|into|in|using) (?:[\w-]+ ){0,3}(?:decimal|fraction|percent|mixed|ratio|form\b|notation|power|quotient)"
     r"|[\d$}%)] (?:as an?|in|to) (?:\w+ )?(?:decimal|fraction|percent|mixed)"
     r"|\b(?:decimal|fraction) (?:form|equiv)|化[成为]",
     re.IGNORECASE,
 )
-_ASKS_MEASURE = re.compile(
+_ASKS_MEASURE = regex(
     r"\bhow (?:long|far|tall|high|wide|much)\b|\bwhat (?:fraction|share|part) of\b|\b(?:what is|find) (?:the|its) "
     r"(?:\w+ )?(?:length|side|diameter|radius|distance|height|width|area|perimeter|volume|speed|probability|chance)\b",
     re.IGNORECASE,
 )
-_ASKS_WORK = re.compile(
+_ASKS_WORK = regex(
     r"\b(?:simpl|reduc|rationali|express|(?:re)?writ|convert|evaluat|decimal|nearest|round)|how much is\b",
     re.IGNORECASE,
 )
-_RATIONAL = re.compile(r"-?\d+(?:/\d+)?")
-_SCALE_WORD = re.compile(r"\b(?:dozen|hundred|thousand|[mb]illion|trillion)\b", re.IGNORECASE)
-_E_NOTATION = re.compile(r"(?<=\d)[eE]\+?(-?\d+)\Z")
+_RATIONAL = regex(r"-?\d+(?:/\d+)?")
+_SCALE_WORD = regex(r"\b(?:dozen|hundred|thousand|[mb]illion|trillion)\b", re.IGNORECASE)
+_E_NOTATION = regex(r"(?<=\d)[eE]\+?(-?\d+)\Z")
 
 
 @lru_cache(maxsize=4_096)

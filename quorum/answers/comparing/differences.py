@@ -6,17 +6,18 @@ from quorum.answers.comparing.keys import key_of
 from quorum.answers.parsing.cleaning import clean
 from quorum.answers.parsing.names import is_name, sides
 from quorum.answers.parsing.qualifiers import domain_of, limit_of, limits_in
+from quorum.answers.patterns import regex
 
-_ASKS_EQUATION = re.compile(
+_ASKS_EQUATION = regex(
     r"\b(?:write|set up|give|state|which|what is|translate\b[^.?]{0,40}\b(?:in)?to) (?:an? |the )?(?:\w+ )?equation\b"
     r"(?! of the\b| whose\b)"  # as of a curve, which `x = 3` may be
     r"(?![^?]{0,200}(?:(?:\b(?:and|then)|,) (?:solve|find|determine|use it)|\. (?:how|what is the (?!equation))))",
     re.IGNORECASE,
 )
-_IS_GEOMETRY = re.compile(r"\b(?:line|plane|asymptote|axis|directrix|tangent)", re.IGNORECASE)  # `x = 3` is an equation
-_COMMAND = re.compile(r"\\(?:text\w*|math[a-z]+)\s*\{[^{}]*\}|\\[A-Za-z]+")
-_IN_WORDS = re.compile(r"\b(square|cubic) ([A-Za-z]{1,12})\b")
-_POWER = re.compile(r"([A-Za-z]{1,12})[\s}]{0,3}(\^\s?(?:\d|\{\s?-?\s?\d\s?\}))[\s}]{0,3}\Z")
+_IS_GEOMETRY = regex(r"\b(?:line|plane|asymptote|axis|directrix|tangent)", re.IGNORECASE)  # `x = 3` is an equation
+_COMMAND = regex(r"\\(?:text\w*|math[a-z]+)\s*\{[^{}]*\}|\\[A-Za-z]+")
+_IN_WORDS = regex(r"\b(square|cubic) ([A-Za-z]{1,12})\b")
+_POWER = regex(r"([A-Za-z]{1,12})[\s}]{0,3}(\^\s?(?:\d|\{\s?-?\s?\d\s?\}))[\s}]{0,3}\Z")
 
 
 def says_something_else(answer: str, problem: str, expected: str) -> bool:

@@ -4,15 +4,16 @@ import re
 
 from quorum.answers.parsing.lexer import without_text_commands
 from quorum.answers.parsing.units import MEANINGFUL
+from quorum.answers.patterns import regex
 
 _REACH = 500  # characters at the end of a problem
 _NUMBER = r"(?:\\?\$)?-?\d[\d,]*(?:\.\d+)?(?:\\?%)?"
-_WITH_WORDS = re.compile(rf"({_NUMBER})(?:\s|\\[ ,;]|\\text\{{)+([A-Za-z][A-Za-z ]*)\}}?")
-_WITH_BOUND = re.compile(rf"(?:at (least|most)|a (minimum|maximum) of)\s+({_NUMBER}(?: [a-z]+)?)", re.IGNORECASE)
-_QUESTION = re.compile(r"[^.?!]{1,300}\?|(?:find|calculate|compute|determine)\b[^.?!]{1,300}", re.IGNORECASE)
-_ASKS_LEAST = re.compile(r"at least(?: how|\?)|\b(?:minimum|fewest|(?:least|smallest) (?:number|possible))\b")
-_ASKS_MOST = re.compile(r"at most(?: how|\?)|\b(?:maximum|(?:greatest|largest) (?:number|possible))\b")
-_DIFFERENCE = re.compile(r"(?:\w+ )?(more|less|fewer)(?: \w+)? than (?:the |his |her )?([a-z]{2,})")
+_WITH_WORDS = regex(rf"({_NUMBER})(?:\s|\\[ ,;]|\\text\{{)+([A-Za-z][A-Za-z ]*)\}}?")
+_WITH_BOUND = regex(rf"(?:at (least|most)|a (minimum|maximum) of)\s+({_NUMBER}(?: [a-z]+)?)", re.IGNORECASE)
+_QUESTION = regex(r"[^.?!]{1,300}\?|(?:find|calculate|compute|determine)\b[^.?!]{1,300}", re.IGNORECASE)
+_ASKS_LEAST = regex(r"at least(?: how|\?)|\b(?:minimum|fewest|(?:least|smallest) (?:number|possible))\b")
+_ASKS_MOST = regex(r"at most(?: how|\?)|\b(?:maximum|(?:greatest|largest) (?:number|possible))\b")
+_DIFFERENCE = regex(r"(?:\w+ )?(more|less|fewer)(?: \w+)? than (?:the |his |her )?([a-z]{2,})")
 _RELATING = frozenset("than to from if not no or and remainder plus minus".split())
 _OPPOSITES = (
     *(("more", "less"), ("more", "fewer"), ("increas", "decreas"), ("profit", "loss"), ("gain", "los")),

@@ -33,6 +33,7 @@ from quorum.answers.parsing.qualifiers import without_qualifier
 from quorum.answers.parsing.scales import without_numerals, without_scale_words
 from quorum.answers.parsing.units import moment_key, singular
 from quorum.answers.parsing.words import decide_letters, is_word
+from quorum.answers.patterns import regex
 from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
 
 _COORDINATES = frozenset("xyz")
@@ -348,29 +349,29 @@ def _in_order_of_names(names: Node, values: Node) -> Node | None:
 MAX_PARSED = 4_000  # characters; longer answers are not parsed
 IN_ORDER = " (in this order)"  # after a list whose order counts; see `as_asked`
 
-_INTEGER = re.compile(r"-?[0-9]{1,18}")
-_DECIMAL = re.compile(r"-?(?=[0-9.]{1,12}\Z)(?:[0-9]{1,10}(?:\.[0-9]{0,10})?|\.[0-9]{1,10})")
-_LONG_NUMBER = re.compile(r"-?[0-9]+(?:\.[0-9]+)?")
-_FRACTION = re.compile(r"(-?)(?:\\[dtc]?frac\{(-?[0-9]{1,18})\}\{([0-9]{1,18})\}|([0-9]{1,18})/([0-9]{1,18}))")
-_CHOICE = re.compile(r"(?:(?:option|choice|answer)\s*:?\s*\(?([A-Ha-h])\)?|([A-Ha-h])\)):?", re.IGNORECASE)
+_INTEGER = regex(r"-?[0-9]{1,18}")
+_DECIMAL = regex(r"-?(?=[0-9.]{1,12}\Z)(?:[0-9]{1,10}(?:\.[0-9]{0,10})?|\.[0-9]{1,10})")
+_LONG_NUMBER = regex(r"-?[0-9]+(?:\.[0-9]+)?")
+_FRACTION = regex(r"(-?)(?:\\[dtc]?frac\{(-?[0-9]{1,18})\}\{([0-9]{1,18})\}|([0-9]{1,18})/([0-9]{1,18}))")
+_CHOICE = regex(r"(?:(?:option|choice|answer)\s*:?\s*\(?([A-Ha-h])\)?|([A-Ha-h])\)):?", re.IGNORECASE)
 _TRUTHS = {"true": "yes", "false": "no"}
 _AS_NUMBER = {"yes": "1", "true": "1", "no": "0", "false": "0"}
-_GLOSS = re.compile(
+_GLOSS = regex(
     r"(?P<number>\d{1,9})(?:\s|\\[ ,;]|\\quad|\\text\{){1,4}\((?:\\text\{)?(?P<words>[A-Za-z -]{2,40})\}?\)\}?"
 )
-_WRAPPED = re.compile(r"\\(?:text|textbf|textit|mbox|textrm|textnormal)\s*\{([^{}]*)\}")
-_BASED = re.compile(r"\(?([0-9A-Z]{1,200})\)?_\{?(1[1-9]|2[0-9]|3[0-6])\}?")
+_WRAPPED = regex(r"\\(?:text|textbf|textit|mbox|textrm|textnormal)\s*\{([^{}]*)\}")
+_BASED = regex(r"\(?([0-9A-Z]{1,200})\)?_\{?(1[1-9]|2[0-9]|3[0-6])\}?")
 _RAISED = r"\s*+\^?\s*+\{?\s*+(?:\\(?:text\w*|mathrm|rm)\s*+\{?\s*+)?"
-_ORDINAL = re.compile(  # 9th, 3^{\text{rd}} term
+_ORDINAL = regex(  # 9th, 3^{\text{rd}} term
     rf"(?:the\s)?(?:(\d*1){_RAISED}st|(\d*2){_RAISED}nd|(\d*3){_RAISED}rd|(\d*(?:[04-9]|1\d)){_RAISED}th)[\s}}]*+"
     r"(?:(?<=\W)(?:\\text\s*\{\s*)?[a-z]{3,12}\}?)?"
 )
-_LABELLED = re.compile(
+_LABELLED = regex(
     r"(?:\\text(?:bf)?\{\s*)?\(([A-K])\)\s*\}?(?:\\ |\\quad|~|\s)\s*(?=[^\s+\-*/=<>,;)^_]|-[\d.$\\])"
     r"|[A-K][.)]\s+(?=-?[\d$.]|\\(?:d?frac|sqrt|pi)\b)"
 )
 _LABEL_STARTS = frozenset("(\\ABCDEFGHIJK")
-_INTEGRAL = re.compile(r"\\int|Integral\(")  # the second is SymPy's
+_INTEGRAL = regex(r"\\int|Integral\(")  # the second is SymPy's
 
 
 @dataclass(frozen=True, slots=True)

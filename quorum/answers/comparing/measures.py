@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from quorum.answers.parsing import nodes
 from quorum.answers.parsing.nodes import Node
+from quorum.answers.patterns import regex
 
 Powers = frozenset[tuple[str, int]]  # of base units, and of "ten"
 
@@ -94,9 +95,9 @@ _LENGTHS, _SHORT_TIMES = frozenset(("m", "inch", "foot", "yard", "mile")), froze
 
 _POWER_BEFORE = {"square": 2, "sq": 2, "cubic": 3, "cu": 3}
 _POWER_AFTER = {"squared": "^2", "cubed": "^3"}
-_PER = re.compile(r"/|\b(?:per|an?|each|every)\b")
-_FACTOR = re.compile(r"(?:(square|sq|cubic|cu)\b[ .]*)?([^\W\d_]+|%)[ .]*(?:\^[ {(]*(-? ?\d))?", re.IGNORECASE)
-_PRICE = re.compile(r"[^$]*\$ ?-?[\d.][^$]*")  # a single dollar sign, which is no delimiter of a formula
+_PER = regex(r"/|\b(?:per|an?|each|every)\b")
+_FACTOR = regex(r"(?:(square|sq|cubic|cu)\b[ .]*)?([^\W\d_]+|%)[ .]*(?:\^[ {(]*(-? ?\d))?", re.IGNORECASE)
+_PRICE = regex(r"[^$]*\$ ?-?[\d.][^$]*")  # a single dollar sign, which is no delimiter of a formula
 
 
 class Unit(NamedTuple):

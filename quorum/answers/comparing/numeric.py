@@ -11,7 +11,6 @@ undefined, so `\sqrt{1/n}` equals `1/\sqrt{n}` but `\sqrt{x^2}` differs from `x`
 """
 
 import hashlib
-import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
@@ -39,6 +38,7 @@ from quorum.answers.parsing.exact import (
 )
 from quorum.answers.parsing.literals import unrounded
 from quorum.answers.parsing.nodes import Node, is_antiderivative, is_complex, is_stepwise, variables, walk
+from quorum.answers.patterns import regex
 from quorum.answers.policy import Inaccurate, Policy, TooLarge, Unevaluable
 
 MAX_TERMS = 2_000
@@ -229,7 +229,7 @@ _ARGUMENTS = [
     *(fmpq(37, 101), fmpq(61, 103), fmpq(89, 97), fmpq(-29, 107), fmpq(-71, 109), fmpq(131, 97), fmpq(-113, 89)),
     *(fmpq(547, 101), fmpq(-911, 103), fmpq(40009, 997), fmpq(-30011, 991)),
 ]
-_FRACTION_KEY = re.compile(r"-?\d+(?:/\d+)?")
+_FRACTION_KEY = regex(r"-?\d+(?:/\d+)?")
 
 
 def scalar_key(node: Node, policy: Policy) -> str:

@@ -3,15 +3,17 @@
 import re
 from functools import lru_cache
 
+from quorum.answers.patterns import regex
+
 _REACH = 2_000  # characters at the end of a problem
-_FORMULA = re.compile(r"\$[^$]{1,300}\$|\\\[.{1,300}?\\\]|\\\(.{1,300}?\\\)", re.DOTALL)
-_SENTENCE_END = re.compile(r"[.?!;](?:\s|\Z)|\n")
+_FORMULA = regex(r"\$[^$]{1,300}\$|\\\[.{1,300}?\\\]|\\\(.{1,300}?\\\)", re.DOTALL)
+_SENTENCE_END = regex(r"[.?!;](?:\s|\Z)|\n")
 _START = r"(?:\A\W*|[,:] |\b(?:and|then|please|now|must|should|is to|you) )"  # of an instruction
-_SORTS = re.compile(
+_SORTS = regex(
     rf"{_START}(?:sort|(?:re)?order|(?:re)?arrange|rank|alphabetize)\b(?! of\b| (?:does|is|matters)\b| ?=)"
     r"(?!.*\b(?:into|to (?:form|make|get))\b(?!.* order\b))"
 )
-_REQUEST = re.compile(
+_REQUEST = regex(
     rf"{_START}(?:list|give|write|express|enter|state|put|place|name|find|determine|compute|calculate|report|provide"
     r"|return|output|print|answer|show|present|separate|solve)\b"
     r"|\b(?:what|which|who) (?:is|are|was|were|will be)\b(?! in )"
@@ -24,20 +26,20 @@ _DIRECTION = (
     rf"|{_EXTREME}(?: \w+)? to {_EXTREME}|(?:\w+est|least|smaller|larger|greater)(?: \w+)? first\b"
     rf"|(?:start|beginn)ing (?:with|from) {_EXTREME})"
 )
-_ORDER = re.compile(
+_ORDER = regex(
     rf"(?P<direction>{_DIRECTION})|\bin (?:that|this|the (?:same|given)) order\b|\bin order(?=[,:)]|\s*\Z)"
     r"|\bin the order\b|\brespectively\b|\bfirst\b.{1,80}\bthen the\b|\bfollowed by the\b"
     r"|\A (?:out |down )?the (?:first|next|last) \w+ (?:terms|numbers in the (?:sequence|pattern))\b"
 )
 # The words after one of these describe what is given, and not how to answer.
-_CLAUSE = re.compile(r"\b(?:that|which|if|whose|when|where|given|are|is|be|have|has|form|with)\b")
-_STATE = re.compile(r"\b(?:if|when|given)\b|\b(?:are|is|be|were|stands?|appears?|forms?)(?: \w+ed| written)? \w* ?\Z")
-_ALL = re.compile(r"\b(?:all|possible|every)\b")
-_ANY_ORDER = re.compile(
+_CLAUSE = regex(r"\b(?:that|which|if|whose|when|where|given|are|is|be|have|has|form|with)\b")
+_STATE = regex(r"\b(?:if|when|given)\b|\b(?:are|is|be|were|stands?|appears?|forms?)(?: \w+ed| written)? \w* ?\Z")
+_ALL = regex(r"\b(?:all|possible|every)\b")
+_ANY_ORDER = regex(
     r"\b(?:any|either|no particular|whatever) order|\border (?:\w+ ){0,3}(?:does not|doesn't|is not|is ir|is un)"
     r"|\b(?:not|n't) (?:need|have) to (?:be )?(?:sort|order)|\bneed not (?:be )?(?:sort|order)"
 )
-_IN_OTHER_LANGUAGES = re.compile(
+_IN_OTHER_LANGUAGES = regex(
     r"(?:从小到大|从大到小|由小到大|由大到小)(?:的顺序)?(?:排|写|依次)|(?:auf|ab)steigender reihenfolge|der größe nach"
     r"|ordre (?:dé)?croissant|de m(?:en|ay)or a m(?:en|ay)or|ord(?:en|em|ine) (?:de)?cres?ci?ente"
     r"|порядке (?:возрастания|убывания)"

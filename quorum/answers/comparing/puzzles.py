@@ -12,6 +12,7 @@ from quorum.answers.comparing.keys import node_key, syntax_tree
 from quorum.answers.parsing import nodes
 from quorum.answers.parsing.cleaning import clean
 from quorum.answers.parsing.names import sides
+from quorum.answers.patterns import regex
 from quorum.answers.policy import Inaccurate, ParseError, Policy, Unevaluable
 
 MIN_NUMBERS = 3  # with two, a story's numbers too often give another of its numbers by chance
@@ -19,34 +20,34 @@ _MAX_SPARE = 3  # numbers that a calculation leaves out
 _REACH = 2_000  # characters at the end of a problem
 _MAX_CALCULATION = 300  # characters
 
-INTEGER = re.compile(r"-?\d{1,18}")
-_NUMBER = re.compile(r"\d{1,18}")
-_TIMES = re.compile(r"(?<=[\d)])\s?[xX]\s?(?=[\d(])")
-_OPERATOR = re.compile(r"[\d)}]\s*(?:[-+*/×÷·−xX]|\\(?:times|cdot|div))")
+INTEGER = regex(r"-?\d{1,18}")
+_NUMBER = regex(r"\d{1,18}")
+_TIMES = regex(r"(?<=[\d)])\s?[xX]\s?(?=[\d(])")
+_OPERATOR = regex(r"[\d)}]\s*(?:[-+*/×÷·−xX]|\\(?:times|cdot|div))")
 
 _BLANK = r"(?:\?|_{1,8}|(?:\\_){1,8}|[□☐◻○◯]|\(\s?\)|\[\s?\]|\\(?:square|Box|bigcirc))"
-_WITH_BLANKS = re.compile(
+_WITH_BLANKS = regex(
     rf"(?<![\w.])(?P<left>\(*\d{{1,18}}(?:\)*\s*{_BLANK}\s*\(*\d{{1,18}}){{1,20}}\)*)\s*=\s*(?P<target>-?\d{{1,18}})(?!\.?\d)"
 )
-_ASKS_CALCULATION = re.compile(
+_ASKS_CALCULATION = regex(
     r"\A(?=.*\b(?:us(?:e|ed|ing)|combin\w+)\b).*\b(?:expression|equation|operat(?:ion|or)s|once)\b",
     re.IGNORECASE | re.DOTALL,
 )
-_TARGET = re.compile(
+_TARGET = regex(
     r"\b(?:makes?|equals?|equal to|obtain|reach(?:es)?|get|gives?|evaluates to|results? in|total of"
     r"|target(?: number| value)?(?: is| of)?|calculate(?= -?\d+ (?:using|with|from)))"
     r"(?: exactly| the number)?[\s:=*$]{1,4}(-?\d{1,18})(?![.,]?\d|\s?[-+*/^]\s?\d)",
     re.IGNORECASE,
 )
-_LIST = re.compile(r"(?<![\w.])\d{1,18}(?:\$?(?:,? and |, ?| )\$?\d{1,18}){2,20}(?!\.?\d)")
-_MAY_LEAVE_OUT = re.compile(
+_LIST = regex(r"(?<![\w.])\d{1,18}(?:\$?(?:,? and |, ?| )\$?\d{1,18}){2,20}(?!\.?\d)")
+_MAY_LEAVE_OUT = regex(
     r"(?:\bnot|n['’]t) (?:\w+ ){0,3}(?:all|every)\b|\bnot all\b|\b(?:some|any)(?: or all)? of\b|\bsubset\b"
     r"|\A(?!.*\ball\b).*\bat most once",
     re.IGNORECASE | re.DOTALL,
 )
-_ALLOWS_BRACKETS = re.compile(r"parenthes|bracket|括号", re.IGNORECASE)
-_ALLOWS_MORE = re.compile(r"\b(?:power|exponent|factorial|root)", re.IGNORECASE)
-_ASKS_VALUE = re.compile(
+_ALLOWS_BRACKETS = regex(r"parenthes|bracket|括号", re.IGNORECASE)
+_ALLOWS_MORE = regex(r"\b(?:power|exponent|factorial|root)", re.IGNORECASE)
+_ASKS_VALUE = regex(
     r"\bhow (?:many|much|long|far|old|often)\b|\b(?:what(?: is| was| are|['’]s)|find|compute|calculate|determine) "
     r"(?:(?:the|his|her|their|its|all)\b(?! (?:\w+ )?(?:operat|sign|expression|equation))|\$|\\\()"
     r"|\bwhat (?!operat|sign|expression|equation)\w+ (?:does|did|is|must|should|will)\b"

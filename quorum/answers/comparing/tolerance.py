@@ -1,12 +1,11 @@
 """Compare an answer with its reference up to a tolerance. This is not transitive, so clusters never use it."""
 
-import re
 from fractions import Fraction
 
-_NUMBER = re.compile(
-    r"(?<![^(\[\]{,;:+])(?:(-?0x[\da-f]+)p([-+]?\d{1,4})|-?\d{1,999}(?:/\d{1,999})?)(?![^)\[\]},;+i ])"
-)
-_NUMERIC = re.compile(r"(?:region:|interval:|matrix:)?(?:(?! mod )[^:])+")  # not a date, a residue or a function
+from quorum.answers.patterns import regex
+
+_NUMBER = regex(r"(?<![^(\[\]{,;:+])(?:(-?0x[\da-f]+)p([-+]?\d{1,4})|-?\d{1,999}(?:/\d{1,999})?)(?![^)\[\]},;+i ])")
+_NUMERIC = regex(r"(?:region:|interval:|matrix:)?(?:(?! mod )[^:])+")  # not a date, a residue or a function
 
 
 def is_within(key: str, expected_key: str, tolerance: str) -> bool:

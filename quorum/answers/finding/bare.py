@@ -6,15 +6,16 @@ from quorum.answers.comparing.keys import key_of, syntax_tree
 from quorum.answers.finding.phrases import first_form
 from quorum.answers.parsing.numbers import FUNCTION, LONGEST_ANSWER
 from quorum.answers.parsing.words import is_word
+from quorum.answers.patterns import regex
 
-_IN_TEXT = re.compile(r"\$?\\(?:text|textbf|mbox)\{[A-Za-z]{1,30}\}\$?")
-_NAME = re.compile(r"[A-Z][a-z]{2,30}|[a-z]")
-_COMMAND = re.compile(r"\\(?:text\w*|math[a-z]+|mbox|operatorname|begin|end)\s?\{[^{}]*\}|\\[A-Za-z]+")
-_LETTERS = re.compile(r"[^\W\d_α-ω²³]{2,}")
-_MATHEMATICS = re.compile(r"[\d\\+*^=<>α-ω]|\b[A-Za-z](?: ?[-−] ?| / )[A-Za-z]\b|\b[A-Z], ?[A-Z]\b|\([a-z],")
-_SIGN_BEFORE = re.compile(r"(?:[\d({^/*+-]|[-+*/=] )\Z")
-_SIGN_AFTER = re.compile(r"[)}^/*+]| [-+*/] ")
-_START = re.compile(r"[\w\\$({\[|.√-]")
+_IN_TEXT = regex(r"\$?\\(?:text|textbf|mbox)\{[A-Za-z]{1,30}\}\$?")
+_NAME = regex(r"[A-Z][a-z]{2,30}|[a-z]")
+_COMMAND = regex(r"\\(?:text\w*|math[a-z]+|mbox|operatorname|begin|end)\s?\{[^{}]*\}|\\[A-Za-z]+")
+_LETTERS = regex(r"[^\W\d_α-ω²³]{2,}")
+_MATHEMATICS = regex(r"[\d\\+*^=<>α-ω]|\b[A-Za-z](?: ?[-−] ?| / )[A-Za-z]\b|\b[A-Z], ?[A-Z]\b|\([a-z],")
+_SIGN_BEFORE = regex(r"(?:[\d({^/*+-]|[-+*/=] )\Z")
+_SIGN_AFTER = regex(r"[)}^/*+]| [-+*/] ")
+_START = regex(r"[\w\\$({\[|.√-]")
 _MAX_PRODUCT = 3  # letters
 
 

@@ -6,33 +6,35 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
+from quorum.answers.patterns import regex
+
 # JSON with an unescaped "\boxed" or "\fbox" is read with a control character in place of "\b" or "\f".
 # Some models forget the backslash.
-_OPENING = re.compile(
+_OPENING = regex(
     r"(?:(?P<slashes>\\{1,8})(?:boxed|fbox|framebox)(?![A-Za-z])|\x08oxed|\x0cbox|boxed(?=\{))[ \t]{0,8}\n?[ \t]{0,8}"
 )
 _OPENING_REACH = 16  # characters before "ox", which is much faster to search for
-_MACRO = re.compile(r"\\(?:boxed|fbox|framebox)(?![A-Za-z])")
-_BARE = re.compile(r"(?:\\[A-Za-z]{1,20}|\{[^{}$\n]{0,200}\}|[^\s$\\{}]){1,100}")
-_BARE_VALUE = re.compile(r"[^\\]*\d|\\[A-Za-z]|[A-Za-z]\Z")
-_BRACE = re.compile(r"\\.|[{}]", re.DOTALL)
-_SUFFIX = re.compile(r"\s{0,2}\$?\s{0,2}(?:(?P<base>_\{?\d{1,2}\}?)|(?P<percent>\\?%|percent\b|pct\b))")
-_EARLY_END = re.compile(r"\$|\\\)|\\\]|\n")
-_PLACEHOLDER = re.compile(
+_MACRO = regex(r"\\(?:boxed|fbox|framebox)(?![A-Za-z])")
+_BARE = regex(r"(?:\\[A-Za-z]{1,20}|\{[^{}$\n]{0,200}\}|[^\s$\\{}]){1,100}")
+_BARE_VALUE = regex(r"[^\\]*\d|\\[A-Za-z]|[A-Za-z]\Z")
+_BRACE = regex(r"\\.|[{}]", re.DOTALL)
+_SUFFIX = regex(r"\s{0,2}\$?\s{0,2}(?:(?P<base>_\{?\d{1,2}\}?)|(?P<percent>\\?%|percent\b|pct\b))")
+_EARLY_END = regex(r"\$|\\\)|\\\]|\n")
+_PLACEHOLDER = regex(
     r"(?:[\s.,:;?_~{}$]|\\[.,;:! ]|\\[cl]?dots\b|\\q?quad\b|\\(?:h|v)?phantom\b|…|□|⋯"
     r"|\\text\{|\\(?:text|math)(?:rm|bf|it)\{|\*"
     r"|[<\[]?(?:your |the |insert |final[ _])*(?:answer|result|number)(?: here)?[>\]]?){0,40}",
     re.IGNORECASE,
 )
-_JOINT = re.compile(
+_JOINT = regex(
     r"(?:[\s$~,;&{}]|\\[()\[\],;:! ]|\\\\|\\q?quad\b|\\(?:text|textrm|mathrm|mbox|textbf)\s?\{"
     r"|\b(?:and|or)\b|\bfor\s(?:part\s)?\(?[a-h1-9]\)?|[A-Za-z](?:_\{?\w{1,3}\}?)?\s?="
     r"|[A-Za-z]\([A-Za-z0-9]\)\s?=){0,60}"
 )
-_NAME = re.compile(r"(?<![A-Za-z\\])([A-Za-z](?:_\w|_\{\w{1,3}\})?(?:\([A-Za-z0-9]\))?)\s?=\s?[$\s]{0,3}\Z")
-_CONNECTIVE = re.compile(r"[,;&]|\b(?:and|or)\b")
+_NAME = regex(r"(?<![A-Za-z\\])([A-Za-z](?:_\w|_\{\w{1,3}\})?(?:\([A-Za-z0-9]\))?)\s?=\s?[$\s]{0,3}\Z")
+_CONNECTIVE = regex(r"[,;&]|\b(?:and|or)\b")
 _LONGEST_JOINT = 120
-_PART = re.compile(r"(?:(?<![^\s*])\(|(?<![^\n*])|[Pp]art )([a-h])\)(?=[\s*:])")
+_PART = regex(r"(?:(?<![^\s*])\(|(?<![^\n*])|[Pp]art )([a-h])\)(?=[\s*:])")
 _LABEL_REACH = 200  # characters
 
 
@@ -168,24 +170,24 @@ def _is_joint(gap: str) -> bool:
     )
 
 
-ANSWER_TAG = re.compile(
+ANSWER_TAG = regex(
     r"[<\[](?:(?P<slash>/?)(?:final[_ -]?)?ans(?:wer)?|\|(?:begin|(?P<end>end))_of_box\|)[>\]]", re.IGNORECASE
 )
-_FIELD = re.compile(  # of a JSON object, with a string, a number or a list of numbers
+_FIELD = regex(  # of a JSON object, with a string, a number or a list of numbers
     r'"(?:final[_ -]?)?answer"\s{0,4}:\s{0,4}'
     r'(?:"(?P<string>(?:[^"\\]|\\.)*+)"|(?P<value>\[[^\[\]"]*+\]|-?\d[\d.e+-]*+))',
     re.IGNORECASE | re.DOTALL,
 )
-_ACTION = re.compile(  # at the end of a line: how an agent hands in its answer, or a verdict that is not one of two
+_ACTION = regex(  # at the end of a line: how an agent hands in its answer, or a verdict that is not one of two
     r"(?:(?<!\w)(?:Answer|Finish|final_answer)"
     r"""(?:\[([^\[\]\n]{1,200})\]|\((?:answer=)?(?:"([^"\n]{1,200})"|'([^'\n]{1,200})'|(-?\d[\d.]{0,30}))\))"""
     r"""|(?<!or )(?<!or \W)(?<!/)\[((?i:yes|no))\])(?=[ \t."'*`]{0,8}$)""",
     re.MULTILINE,
 )
 _ACTION_HINTS = ("nswer(", "nswer[", "Finish", "es]", "o]", "ES]", "NO]")
-_ONLY_TOKENS = re.compile(r"\s*+(?:<[^<>\s]{1,30}>\s*+)*+")
-_MENTION = re.compile(r"\W{0,4}(?:and|to|or|\.\.\.)?\W{0,4}")  # "between <answer> and </answer>"
-_UNFINISHED = re.compile(r"[<\[]answer[>\]](?!\s{0,2}tags?\b)[^\n<]{1,2000}\s{0,8}\Z", re.IGNORECASE)
+_ONLY_TOKENS = regex(r"\s*+(?:<[^<>\s]{1,30}>\s*+)*+")
+_MENTION = regex(r"\W{0,4}(?:and|to|or|\.\.\.)?\W{0,4}")  # "between <answer> and </answer>"
+_UNFINISHED = regex(r"[<\[]answer[>\]](?!\s{0,2}tags?\b)[^\n<]{1,2000}\s{0,8}\Z", re.IGNORECASE)
 
 
 def find_tags(text: str, boxes: Sequence[Box]) -> list[Box]:

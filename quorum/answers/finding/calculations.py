@@ -11,12 +11,13 @@ from quorum.answers.comparing.puzzles import (
     worked_calculation,
 )
 from quorum.answers.parsing.names import sides
+from quorum.answers.patterns import regex
 
 _REACH = 1_000  # characters before and after the place where an answer is marked
 _SIGN = r"(?:[-+*/^!×÷·−()\[\]{} \t]|(?<=[\d) ])[xX](?= ?[\d(])|\\(?:times|cdot|div|[dt]?frac|sqrt|left|right|[,; ]))"
-_RUN = re.compile(rf"(?:\d|=|(?<=\d)\.(?=\d)|{_SIGN})++")
-_LAYOUT = re.compile(r"\\boxed\s?\{(-?\d+)\}|\*\*(?!(?<=[\d)]\*\*)[\d(])|\\[][()]")
-_CALCULATES = re.compile(r"\d\s*+[^\d\s.]")
+_RUN = regex(rf"(?:\d|=|(?<=\d)\.(?=\d)|{_SIGN})++")
+_LAYOUT = regex(r"\\boxed\s?\{(-?\d+)\}|\*\*(?!(?<=[\d)]\*\*)[\d(])|\\[][()]")
+_CALCULATES = regex(r"\d\s*+[^\d\s.]")
 
 
 def with_calculation(answer: str, solution: str, mark: int | None, problem: str) -> str:

@@ -7,9 +7,10 @@ from quorum.answers.finding.phrases import first_form, repeats
 from quorum.answers.finding.question import NUMBER_WORDS, numbers_in, plain_number
 from quorum.answers.parsing.literals import in_digits
 from quorum.answers.parsing.numbers import FUNCTION, JOINERS, UNIT, ValueSpan, find_values, read_value
+from quorum.answers.patterns import regex
 
-_SENTENCE_START = re.compile(r"[.!?)*\n。✅]\s?[*_(#>-]{0,4}\s?(?=[\w¿])")
-_OFFER = re.compile(
+_SENTENCE_START = regex(r"[.!?)*\n。✅]\s?[*_(#>-]{0,4}\s?(?=[\w¿])")
+_OFFER = regex(
     r"(?:would\syou\slike|let\sme\sknow|feel\sfree|do\syou\swant|want\sme\sto|shall\si|should\si\s|i\s(?:can|could)\s(?:also|explain|show|go|walk|help|solve)|just\s(?:say|ask|let)|good\sluck|great\sjob|keep\spracti|i(?:['’]m|\sam)\s(?:\d|confident|sure)|let['’]?s\stry|do\s(?:you\shave\s|\d+\smore)|dis-moi|sag\sbescheid|want\sto\stry|next,\swe\scould|ready\sfor|i['’]d\sbe"
     r"|(?:i['’]m\s)?happy\sto|(?:i\s)?hope\s(?:this|that)|need\s(?:more|any)\s|is\sthere\sanything|if\syou(?:['’]d|\swould)?\s(?:want|like)\b"
     r"|was\sthis\s|if\sanything|you\scan\s(?:verify|check|also)|next\sup|you\sgot\sthis|if\syou\s(?:need|have)\s(?:\d|any|more|other|further|help)|please\s(?:let|ask|feel)|möchtest|möchten\ssie|soll\sich|wenn\sdu\smöchtest"
@@ -18,16 +19,16 @@ _OFFER = re.compile(
     r"|如果你|如果您|需要我|要不要|もし|よろしければ|원하시면|더\s필요)",
     re.IGNORECASE,
 )
-_NOTE = re.compile(
+_NOTE = regex(
     r"\s*[*_(\[#>-]{0,4}\s?(?:note|nb|n\.b\.|p\.?\s?s\.?|confidence|certainty|difficulty|rating|tip|hint|remark|fun\sfact|sources?|score|bonus|(?:estimated|explanation|answer)\s(?:difficulty|length|verified|checked)"
     r"|references?|check(?:ed|ing)?|verified|verification|proof|tokens?|generated|time\staken|solved|topics?|tags?|level|schwierigkeit|hinweis|dificultad|nota|difficulté|remarque|confianza"
     r"|сложность|примечание|难度|注意?|備考|참고)\b",
     re.IGNORECASE,
 )
-_CLOSING_ASIDE = re.compile(
+_CLOSING_ASIDE = regex(
     r"\n[*_]{0,2}[(（\[][^()（）\[\]\n]*[^\W\d_]{2}[^()（）\[\]\n]*[)）\]][*_]{0,2}\Z"
 )  # a line in brackets
-_HAS_DIGIT = re.compile(r"\d")
+_HAS_DIGIT = regex(r"\d")
 _ASKS_FOR = (
     r"\b(?:what (?:is|was|are|will be)|find|calculate|compute|how (?:many|much)) (?:(?!and |then )[\w'’]+ ){0,3}"
 )
@@ -73,110 +74,106 @@ def _is_asked(label: str, problem: str) -> bool:
     return re.search(rf"{_ASKS_FOR}{re.escape(label)}\b", problem, re.IGNORECASE) is not None
 
 
-_SENTENCE = re.compile(
+_SENTENCE = regex(
     r"[.!?](?=\s)(?<!\bMr\.)(?<!\bMs\.)(?<!\bDr\.)(?<!\bSt\.)(?<!\bMrs\.)(?<!\bi\.e\.)(?<!\be\.g\.)(?P<gap>\s+)|。\s*|\n+"
 )
-_DENIED = re.compile(
+_DENIED = regex(
     r"(?:\banswers?\s(?:is|are|can)\s?not\b[^.,;:!?\n\d]{0,20}|,\s(?:and\s)?not\s[$€£]?)\d[\d,]{0,40}(?:\.\d{1,40})?",
     re.IGNORECASE,
 )
-_DIGIT = re.compile(r"\d")
-_CONCLUSION = re.compile(
+_DIGIT = regex(r"\d")
+_CONCLUSION = regex(
     r"(?:\d{1,2}[.)]\s|[-*#]{1,4}\s)?[*_]{0,2}"
     r"(?:therefore|thus|hence|in conclusion|in total|so,? in total|finally)\b",
     re.I,
 )
-_NUMBERED_ANSWER = re.compile(r"\n[ \t]{0,8}(?:\*\*)?A\d{1,2}[:：]")
-_RESULT = re.compile(r"[=≈:]\s{0,2}-?[$€£¥₹]?(\d[\d,]{0,40}(?:\.\d{1,40})?)(?!\s?[-+*/x×÷\d]|[a-z]\b)")
-_OPERAND = re.compile(r"(?<![\w.,])\d[\d,]{0,40}(?:\.\d{1,40})?(?!\.\s)")
+_NUMBERED_ANSWER = regex(r"\n[ \t]{0,8}(?:\*\*)?A\d{1,2}[:：]")
+_RESULT = regex(r"[=≈:]\s{0,2}-?[$€£¥₹]?(\d[\d,]{0,40}(?:\.\d{1,40})?)(?!\s?[-+*/x×÷\d]|[a-z]\b)")
+_OPERAND = regex(r"(?<![\w.,])\d[\d,]{0,40}(?:\.\d{1,40})?(?!\.\s)")
 _REACH = 4000  # characters before the conclusion that are searched for its computation
 _LONGEST_SEQUEL = 200  # characters
-_COMPLETE = re.compile(r"(?:[.!。)*$°%²³]|=\s?[$€£]?[\d.,/]+(?:\s\w+)?)\Z")
-_REMARK = re.compile(
+_COMPLETE = regex(r"(?:[.!。)*$°%²³]|=\s?[$€£]?[\d.,/]+(?:\s\w+)?)\Z")
+_REMARK = regex(
     r"[*_>#-]{0,3}\s?[(（\[]|(?:this|that|these|those|you|i|we|note|check|checking|verif\w*|to (?:check|verify)"
     r"|indeed|remember|recall|[^.\n]{1,40}\s(?:began|started|had|originally)\b"
     r"|because|since|which|for example|if|as|but|however|given)\b",
     re.IGNORECASE,
 )
-_REPEATS_STEPS = re.compile(r"\b(?:steps?|solution|explanation|check|proof)\b|\n\s*\d{1,2}[.)]\s", re.IGNORECASE)
-_CHECKS = re.compile(
+_REPEATS_STEPS = regex(r"\b(?:steps?|solution|explanation|check|proof)\b|\n\s*\d{1,2}[.)]\s", re.IGNORECASE)
+_CHECKS = regex(
     r"\b(?:check|verif|confirm|explanation|proof|steps\b|note\b|wait\b|maybe|make\ssure|alternative|another\s(?:way|method))",
     re.IGNORECASE,
 )
-_STATES = re.compile(r"(?:=|\b(?:is|equals))[\s*$(\\]{1,6}(?:-?\d|[a-z] ?=|d?frac|sqrt)")
-_SUMS_UP = re.compile(r"(?:\d{1,2}[.)]\s|[-*#]{1,4}\s)?[*_]{0,2}(?:so\b|(?:final\s)?answer\b)", re.IGNORECASE)
-_IN_WORDS = re.compile(  # 32 + 48 is 80
+_STATES = regex(r"(?:=|\b(?:is|equals))[\s*$(\\]{1,6}(?:-?\d|[a-z] ?=|d?frac|sqrt)")
+_SUMS_UP = regex(r"(?:\d{1,2}[.)]\s|[-*#]{1,4}\s)?[*_]{0,2}(?:so\b|(?:final\s)?answer\b)", re.IGNORECASE)
+_IN_WORDS = regex(  # 32 + 48 is 80
     r"\d\s?(?:[-+*/×÷]|\sx|plus|minus|times|divided\sby)\s?[$€£]?\d[\d.,]{0,40}(?:\s\w{1,20}){0,3}?,?\s(?:which\s)?(?:is|equals)\s\Z"
 )
-_BOLD = re.compile(r"\*\*([^*\n]{1,200})\*\*")
-_BOLD_RESULT = re.compile(r"\b(?:is|was|in) \*\*(-?\$?\d[\d,]*(?:\.\d+)?%?)\*\*(?!(?s:.*)\bSo\b)")
+_BOLD = regex(r"\*\*([^*\n]{1,200})\*\*")
+_BOLD_RESULT = regex(r"\b(?:is|was|in) \*\*(-?\$?\d[\d,]*(?:\.\d+)?%?)\*\*(?!(?s:.*)\bSo\b)")
 # A clause that explains the value before it
 _EXPRESSION_REACH = 200  # characters before and after a value that may belong to its expression
-_REASON = re.compile(
+_REASON = regex(
     r",?\s(?:because|since|while|whereas|as\s(?:there|each|we|it|he|she|they|\d)|given\sthat|weil|denn|porque|parce\sque|car|perch[ée]"
     r"|omdat|ponieważ|потому\sчто|так\sкак)\b|因为|因為|,\s(?:each|compared|with\smost)\b"
     r"|\s(?:(?:when|if|for|at)\s\$?[a-z]\s?=|(?:in|per|every)\s1\s)(?![^\n]*(?:=|\b(?:is|are|we|gives)\b))",
     re.IGNORECASE,
 )
 # The whole that a value before it is part of: "$15 of her $40", "6 of the 10", "6 von 10", "18 pens in her 3 packs"
-_LARGER = re.compile(
+_LARGER = regex(
     r"(?:\b(?:out\sof|(?:of|in)\s(?:her|his|their|its|my|your|our)|of\s(?:the|these|those|all))|(?<=\d)\s(?:of|von|de|di|av|из))"
     r"\s[$*]{0,3}\Z"
 )
-_ASIDE = re.compile(r"[(（](?=[^()（）]*?(?:[^\W\d_]{2}|[≈~=%]|\d\s[A-Za-z][)）]))[^()（）\n]{0,200}[)）]")
+_ASIDE = regex(r"[(（](?=[^()（）]*?(?:[^\W\d_]{2}|[≈~=%]|\d\s[A-Za-z][)）]))[^()（）\n]{0,200}[)）]")
 # A value that is part of a longer expression or list has one of these next to it.
-_JOINED_BEFORE = re.compile(
+_JOINED_BEFORE = regex(
     r"(?:[-+*/^×÷·−–±√∛∜⟨π=<>≤≥≈|([{,;]|\d|(?<![^\W\d_])[^\W\d_]|\b(?:and|or))[\s*$]{0,3}\Z", re.IGNORECASE
 )
-_JOINED_AFTER = re.compile(
+_JOINED_AFTER = regex(
     r"[\s$]{0,2}(?:[-+*/^×÷·−√π²³=<>≤≥≈({\\]|[^\W\d_](?![^\W\d_'’-])|[\])]|(?:hundred|thousand|[mbtr]{1,2}illion|dozen)\b)"
 )
-_PROSE = re.compile(r"(?<![\\A-Za-z])[^\W\d_⁰-ⁿ₀-ₜ²³¹¼-¾⅐-⅞]{2,}(?:['’][a-z]{1,2}\b)?")
-_RANGE = re.compile(r"[$€£¥₹]?\d[\d,.]*\s?[-–]\s?[$€£¥₹]?\d[\d,.]*")
+_PROSE = regex(r"(?<![\\A-Za-z])[^\W\d_⁰-ⁿ₀-ₜ²³¹¼-¾⅐-⅞]{2,}(?:['’][a-z]{1,2}\b)?")
+_RANGE = regex(r"[$€£¥₹]?\d[\d,.]*\s?[-–]\s?[$€£¥₹]?\d[\d,.]*")
 # Two numbers side by side, half a calculation, a tag, words glued to a number, or a letter before one: `il y a 24`
-_NO_EXPRESSION = re.compile(
+_NO_EXPRESSION = regex(
     r"\d\s?[$€£¥₹]\s?\d|\d\s+(?!\d{3}(?!\d)|\d+/)\d|^\s?(?:[*/+=^<>×·÷)]|[-–−]\s)|\d[A-Za-z]{3}|</?[a-z]"
     r"|(?<![^\W\d_])[^\W\d_]\s+[$€£]?\d"
 )
-_QUANTITY = re.compile(  # units are not part of a concluding value, but `1.5 million` is
+_QUANTITY = regex(  # units are not part of a concluding value, but `1.5 million` is
     r"[-−]?\s?[$€£¥₹]?\s?\d[\d,]*(?:\.\d+)?\s?(?!hundred|thousand|[mbtr]{1,2}illion|dozen)[A-Za-z][A-Za-z&'’ ]*[²³]?",
     re.IGNORECASE,
 )
-_NOISE = re.compile(r"[\s*_$:=：]*")
-_APPROXIMATE = re.compile(r"≈|≃|\\approx(?![a-z])")
-_EQUATION = re.compile(r"(?<![<>!:=])=(?![=>])")
-_LIST = re.compile(r"[,;]|\b(?:and|or)\b")
-_IN_BRACKETS = re.compile(r"[(\[{][^()]*[)\]}]|\\?\{.*\}", re.DOTALL)
-_INTRODUCES_LIST = re.compile(
+_NOISE = regex(r"[\s*_$:=：]*")
+_APPROXIMATE = regex(r"≈|≃|\\approx(?![a-z])")
+_EQUATION = regex(r"(?<![<>!:=])=(?![=>])")
+_LIST = regex(r"[,;]|\b(?:and|or)\b")
+_IN_BRACKETS = regex(r"[(\[{][^()]*[)\]}]|\\?\{.*\}", re.DOTALL)
+_INTRODUCES_LIST = regex(
     r"(?:[:=]|\b(?:is|are|be|equals?|so|then|thus|hence|therefore|get|gives?|have|obtain|sind|ist|sont|est|son|es|sono|è"
     r"|either|são|é|zijn|são|равны|являются))[\s*_$,]{0,6}\Z|(?:[是为は得]|所以|因此|故)[\s，]?\Z",
     re.IGNORECASE,
 )
 # Where a formula holds: `3n + 1 for all n ≥ 1`
-_RANGED = re.compile(
+_RANGED = regex(
     r",?\s(?:for|where)\s(?:(?:all|every|any|each)\s)?(?:[a-z]+\s){0,2}\$?[a-z]\$?\s?(?:[≥≤><∈]|\\(?:[gl]e|in)(?![a-z]))[^.;\n]{1,40}"
 )
-_POSITION = re.compile(r"\b(\d{1,9})(?:st|nd|rd|th)(?: [a-z]{1,20}){0,3}\.\Z")  # "Bill is on the 18th floor."
-_ANNOUNCES = re.compile(r"(?:\b(?:is|are|equals)|[=:])[\s*$]+")
-_OPERATION = re.compile(rf"[⁰-ⁿ²³√π/^+*×·∞]|[−-]\s|\A\d+[a-z]\Z|\b(?:{FUNCTION.pattern})\b")
-_CLAUSE_END = re.compile(r"[*_$`'\")]{0,4}(?:\s(?:[^\W\d_]+[ .]?){1,2})?[*_$`'\")]{0,4}\s*(?:[.;!?。]|\n|\Z)")
-_RELATION = re.compile(r"[<>]=?|[=≤≥]")
-_UNKNOWN = re.compile(r"(?<![A-Za-z])[A-Za-z](?![A-Za-z])")
-_RESTATES = re.compile(
+_POSITION = regex(r"\b(\d{1,9})(?:st|nd|rd|th)(?: [a-z]{1,20}){0,3}\.\Z")  # "Bill is on the 18th floor."
+_ANNOUNCES = regex(r"(?:\b(?:is|are|equals)|[=:])[\s*$]+")
+_OPERATION = regex(rf"[⁰-ⁿ²³√π/^+*×·∞]|[−-]\s|\A\d+[a-z]\Z|\b(?:{FUNCTION.pattern})\b")
+_CLAUSE_END = regex(r"[*_$`'\")]{0,4}(?:\s(?:[^\W\d_]+[ .]?){1,2})?[*_$`'\")]{0,4}\s*(?:[.;!?。]|\n|\Z)")
+_RELATION = regex(r"[<>]=?|[=≤≥]")
+_UNKNOWN = regex(r"(?<![A-Za-z])[A-Za-z](?![A-Za-z])")
+_RESTATES = regex(
     r"(?P<aside>For (?:example|instance)|(?:Please n|N)ote that|The \w+ for (?:\S+ ){1,2}answer)"
     r"|In other words|(?:This|That) \w+s\b"
 )
-_BEFORE_WORDS = re.compile(
-    r"\b(?<!This )(?<!That )(?:are|were|be|have|had|need|get|exactly|only|total of|[a-z]+s)\s\**\Z"
-)
-_IS_MORE = re.compile(r"\b(?:is|are) (?:\w+er|more|less) than\b")
-_LESS = re.compile(r"\b(?:small|low|few|short|cold|cheap|slow|light|young)e(?:r|st)\b|\ble(?:ss|ast)")
-_COPULA = re.compile(r"\b(?:is|be|equals|equal to)(?: also| about| approximately)?:? \Z")
-_SUBJECT = re.compile(
-    r"(?:(?:So|Thus|Hence|Therefore),? )?((?:[-\d(),./ ]|and){1,80}) (?:is|are) the (?!same)([^=\n]*)\Z"
-)
-_PREMISE = re.compile(r"(?:Since|Because)\b.{1,200}?, (?=[a-z])")
-_TIMES = re.compile(r"(?<=[\d)%])\s?x\s?(?=[\d$(.])")
+_BEFORE_WORDS = regex(r"\b(?<!This )(?<!That )(?:are|were|be|have|had|need|get|exactly|only|total of|[a-z]+s)\s\**\Z")
+_IS_MORE = regex(r"\b(?:is|are) (?:\w+er|more|less) than\b")
+_LESS = regex(r"\b(?:small|low|few|short|cold|cheap|slow|light|young)e(?:r|st)\b|\ble(?:ss|ast)")
+_COPULA = regex(r"\b(?:is|be|equals|equal to)(?: also| about| approximately)?:? \Z")
+_SUBJECT = regex(r"(?:(?:So|Thus|Hence|Therefore),? )?((?:[-\d(),./ ]|and){1,80}) (?:is|are) the (?!same)([^=\n]*)\Z")
+_PREMISE = regex(r"(?:Since|Because)\b.{1,200}?, (?=[a-z])")
+_TIMES = regex(r"(?<=[\d)%])\s?x\s?(?=[\d$(.])")
 
 
 def last_value(text: str, problem: str = "") -> str | None:

@@ -5,14 +5,15 @@ from collections.abc import Iterator
 from typing import Literal, TypeAlias
 
 from quorum.answers.languages import question_words
+from quorum.answers.patterns import regex
 
 Ending: TypeAlias = Literal["whole", "open", "broken"]
 
-_SPECIAL_TOKEN = re.compile(
+_SPECIAL_TOKEN = regex(
     r"<(?:\|(?:im_start|im_end|endoftext|end_of_text|eot_id|eom_id|end_of_msg|close|end|return|user|start_header_id)\|"
     r"|/s|eos|(?:start|end)_of_turn|\|turn|turn\||｜(?:end▁of▁sentence|User)｜)>"
 )
-_NEXT_QUESTION = re.compile(
+_NEXT_QUESTION = regex(
     r"(?:^|(?<=[.!?$\])*]\s))[ \t]{0,8}[#*>]{0,6}[ \t]{0,2}(?:(?:(?:New|Next|Another|Math)[ ])?"
     r"(?:(?:Problem|Exercise)(?:[ ]\d{1,3})?|Question)|Q|Human|User|Instruction|Input)[*]{0,2}[ \t]?[:：]"
     r"|^[ \t]{0,8}#{1,6}[ \t](?:New |Next |Another )?(?:Problem|Question|Instruction|Input|Exercise)[*]{0,2}[ \t]*$"
@@ -26,17 +27,17 @@ _QUESTION_WORDS = ("Q", "Problem", "Exercise", "Human", "User", "Instruction", "
 _ASCII_WORDS = tuple(filter(str.isascii, _QUESTION_WORDS))
 _QUESTION_REACH = 40  # characters around such a word
 # The last words of a solution in the four-shot prompt of Minerva (arXiv:2206.14858), which models copy.
-_MINERVA_END = re.compile(r"I hope (?:it|this) is correct\b")
-_SYSTEM_PROMPT = re.compile(r"You are an? (?:AI|helpful) assistant\b")  # with which Qwen goes on to another task
-_CONCLUSION = re.compile(r"\b(?:therefore|thus|hence|so|in total|altogether)\b[^\n]{0,400}\d", re.IGNORECASE)
-_STEP = re.compile(  # a label before a value, a remark, or a question that needs the numbers of the problem
+_MINERVA_END = regex(r"I hope (?:it|this) is correct\b")
+_SYSTEM_PROMPT = regex(r"You are an? (?:AI|helpful) assistant\b")  # with which Qwen goes on to another task
+_CONCLUSION = regex(r"\b(?:therefore|thus|hence|so|in total|altogether)\b[^\n]{0,400}\d", re.IGNORECASE)
+_STEP = regex(  # a label before a value, a remark, or a question that needs the numbers of the problem
     r"[^:：\n]{1,40}[:：][ *]{0,4}(?:[-$(]{0,2}\d[^?？A-Za-z\n]{0,60}(?:[A-Za-z]+\.?)?[ \t]*$"
     r"|(?:we|I) (?:still|also|forgot)\b"
     r"|[Hh]ow (?:many|much) (?:is|are|do|does)\b[^\d.?\n]{0,60}\d*[^\d.?\n]{0,30}\?)",
     re.MULTILINE,
 )
 _CONCLUSION_REACH = 400
-_DIGIT = re.compile(r"\d")
+_DIGIT = regex(r"\d")
 
 
 def end_of_solution(text: str, answered: int) -> int:
@@ -82,23 +83,23 @@ def question_labels(text: str) -> Iterator[int]:
             place = text.find(word, place + 1)
 
 
-_SENTENCE_END = re.compile(r"""(?:[.!。！∎□■✓✔✅]|\\blacksquare|\\square|```)[\s*_"'”’$)\]\\}]{0,8}\Z""")
+_SENTENCE_END = regex(r"""(?:[.!。！∎□■✓✔✅]|\\blacksquare|\\square|```)[\s*_"'”’$)\]\\}]{0,8}\Z""")
 # No finished text ends with one of these. A single `a` may be a variable, and `in` inches.
-_DANGLING = re.compile(
+_DANGLING = regex(
     r"(?:[,(\[{=+×÷/^\\，]|\s[-−*<>]|\\(?:[dt]?frac|times|cdot|div|sqrt|left|text|boxed|approx|[lg]eq?)"
     r"|(?<![\w'\\-])(?:the|an|of|and|or|but|that|which|because|since|if|we|is|are|be|to|by|as|than|so|then|let|let's"
     r"|wait|therefore|thus|hence|alternatively))\Z",
     re.IGNORECASE,
 )
 # These only look like it: "12 is how many there are", "12 or so" and a sad face
-_COMPLETE = re.compile(r"(?:\d(?: \w+)? is (?:how|what|the \w+ that) (?:\w+ ){1,4}(?:is|are|by|to|of)|\w or so| :\()\Z")
-_RESULT = re.compile(  # a value with its unit, or a closed formula
+_COMPLETE = regex(r"(?:\d(?: \w+)? is (?:how|what|the \w+ that) (?:\w+ ){1,4}(?:is|are|by|to|of)|\w or so| :\()\Z")
+_RESULT = regex(  # a value with its unit, or a closed formula
     r"(?:(?:[=≈:\n]|\s\s|\b(?:is|are))[\s*]{0,4}-?[$€£]?\d[\d.,/]*+%?(?: ?[^\W\d_]{1,20}+){0,3}\**"
     r"|\S\$|\\[)\]]|\S\*\*)\Z"
 )
-_PROSE = re.compile(r"(?<![\\A-Za-z])[^\W\d_]{2}")
-_OPEN_FORMULA = re.compile(r"\\(?<!\\\\)[(\[](?:[^\\]|\\[^()\[\]])*+\\?\Z")
-CLOSING_TAG = re.compile(r"(?:</(?!tool|code|su[bp])\w+>|<end \w+>|\n[Aa]nswer -?\d+)\s*\Z")
+_PROSE = regex(r"(?<![\\A-Za-z])[^\W\d_]{2}")
+_OPEN_FORMULA = regex(r"\\(?<!\\\\)[(\[](?:[^\\]|\\[^()\[\]])*+\\?\Z")
+CLOSING_TAG = regex(r"(?:</(?!tool|code|su[bp])\w+>|<end \w+>|\n[Aa]nswer -?\d+)\s*\Z")
 _ENDING_REACH = 300  # characters
 _MIN_BROKEN = 40  # characters; a shorter text may be nothing but an answer
 

@@ -16,25 +16,26 @@ from quorum.answers.finding.boxes import find_boxes
 from quorum.answers.finding.phrases import chosen_letter, first_form
 from quorum.answers.parsing.names import items
 from quorum.answers.parsing.units import DATE
+from quorum.answers.patterns import regex
 
 _VERDICTS = ("yes", "no", "true", "false")
-_VERDICT = re.compile(r"(?:\A|[.!?:\n]\s?|\b(?:so|thus|therefore|hence),? )[\s*]*(yes|no|true|false)\**[,.:;!]", re.I)
-_LETTER = re.compile(r"\(?[A-K]\)?|\(?[a-e]\)?")
-_LETTERS = re.compile(r"[A-K](?:(?:,? and |, ?| )?[A-K]){1,7}")
-_OPTION = re.compile(r"\b(?i:option|choice)[\s:*(]{1,5}([A-K]|[a-e](?=\)))\b(?!['’])")
-_LABELLED = re.compile(r"[\s*]*(?:\(([A-Ka-e])\)(?:\s|\Z)|([A-K])(?:\)|\.\s|[.*]*\Z))")
-_IN_BRACKETS = re.compile(r"(?<![^\s*])\(?([A-K])\)")  # but not P(A)
-_REJECTED = re.compile(r"\b(?:incorrect|wrong|not (?:the )?(?:correct|right|answer)|is not \(?[A-K]\b)")
-_WORDS = re.compile(r"[^\W\d_]+(?:[ '’-][^\W\d_]+){0,2}")
-_DECLINES = re.compile(
+_VERDICT = regex(r"(?:\A|[.!?:\n]\s?|\b(?:so|thus|therefore|hence),? )[\s*]*(yes|no|true|false)\**[,.:;!]", re.I)
+_LETTER = regex(r"\(?[A-K]\)?|\(?[a-e]\)?")
+_LETTERS = regex(r"[A-K](?:(?:,? and |, ?| )?[A-K]){1,7}")
+_OPTION = regex(r"\b(?i:option|choice)[\s:*(]{1,5}([A-K]|[a-e](?=\)))\b(?!['’])")
+_LABELLED = regex(r"[\s*]*(?:\(([A-Ka-e])\)(?:\s|\Z)|([A-K])(?:\)|\.\s|[.*]*\Z))")
+_IN_BRACKETS = regex(r"(?<![^\s*])\(?([A-K])\)")  # but not P(A)
+_REJECTED = regex(r"\b(?:incorrect|wrong|not (?:the )?(?:correct|right|answer)|is not \(?[A-K]\b)")
+_WORDS = regex(r"[^\W\d_]+(?:[ '’-][^\W\d_]+){0,2}")
+_DECLINES = regex(
     r"\A(?:I|we)(?:['’]| (?!and |or |only))|\b(?:sorry|unsure|not sure|unclear|unable|no (?:idea|clue)"
     r"|(?:cannot|can['’]t|to) (?:say|tell|answer|determine|solve|help)|(?:not|don['’]t) know|who knows)\b",
     re.IGNORECASE,
 )
-_MATHEMATICS = re.compile(r"[\d\\=+*/^$]")
-_STATED = re.compile(r".*\banswer(?: is\b:?|\**:)[*\s]*(\S[^\n]*)\Z", re.IGNORECASE | re.DOTALL)
-_THOUSANDS = re.compile(r"\d,(?:\\!\s?)?\d{3}(?!\d)")
-_CORRECTS = re.compile(
+_MATHEMATICS = regex(r"[\d\\=+*/^$]")
+_STATED = regex(r".*\banswer(?: is\b:?|\**:)[*\s]*(\S[^\n]*)\Z", re.IGNORECASE | re.DOTALL)
+_THOUSANDS = regex(r"\d,(?:\\!\s?)?\d{3}(?!\d)")
+_CORRECTS = regex(
     r"\b(?:wait|actually|however|but|sorry|oops|no|not|mistake|error|wrong|correct\w*|instead|rather|maybe|perhaps"
     r"|so|thus|therefore|hence)\b",
     re.IGNORECASE,
@@ -44,30 +45,30 @@ _REACH = 400  # characters at the end of a text
 
 
 _SENTENCE_START = r"(?:\A|[.:!\n]\s*|, )"
-_ASKS_VERDICT = re.compile(
+_ASKS_VERDICT = regex(
     rf"\b(?:yes or no|true or false|yes/no|true/false|(?:determine|decide) whether)\b|{_SENTENCE_START}"
     r"(?:is|are|was|were|do|does|did|can|could|will|would|has|have|must|should) (?!you\b)(?:[^.?]|\.\d){1,300}\?",
     re.IGNORECASE,
 )
-_ASKS_VALUE = re.compile(
+_ASKS_VALUE = regex(
     r"\b(?:how|what|which|find|compute|calculate|evaluate|solve|simplify"
     r"|(?:give|state|count) (?:the|their|its|his|her)"
     r"(?! (?:\w+ )?(?:answer|reason|proof|result|word|step|response)))\b",
     re.IGNORECASE,
 )
-_ASKS_DATE = re.compile(
+_ASKS_DATE = regex(
     r"\b(?:what|which|find|give|state|determine|calculate|compute|tell)\b[^.?]{0,80}\bdate\b|\bdate\b[^.?]{0,40}\?"
     r"|MM/DD|YYYY",
     re.IGNORECASE,
 )
-_ASKS_LETTER = re.compile(r"\b(?:which of the(?:se| following)|(?<!\d )(?<!number of )(?:option|choice)s?)\b", re.I)
-_ASKS_WORDS = re.compile(
+_ASKS_LETTER = regex(r"\b(?:which of the(?:se| following)|(?<!\d )(?<!number of )(?:option|choice)s?)\b", re.I)
+_ASKS_WORDS = regex(
     r"\b(?:who|whom|whose|where|(?:which|what)(?: is the)? (?:capital|city|country|colou?r|day|month"
     r"|weekday|season|shape|direction|name|word|animal)|(?:(?<![a-z,] )|(?<=\b[io]n ))which)\b[^.?]{0,200}\?",
     re.IGNORECASE,
 )
-_ASKS_AMOUNT = re.compile(r"\bhow (?:many|much|long|far|old)\b|[$=]", re.IGNORECASE)
-_ASKS_SEVERAL = re.compile(
+_ASKS_AMOUNT = regex(r"\bhow (?:many|much|long|far|old)\b|[$=]", re.IGNORECASE)
+_ASKS_SEVERAL = regex(
     r"\b(?:(?:find|determine|list|enter) all|separated by commas)\b|\(a\).{1,400}\(b\)"
     r"|\?(?!\s*(?:can|could) you\b).{1,400}\?"
     r"|(?:\A|[.,:\n]\s?)(?:find|determine|compute|calculate|give|what (?:is|are)) "
@@ -75,11 +76,11 @@ _ASKS_SEVERAL = re.compile(
     r"|\b(?:find|determine|what are) (?:the|both|all)(?: \w+){0,2} (?:roots|solutions|values|zeros)\b",
     re.IGNORECASE | re.DOTALL,
 )
-_ASKS_TOTAL = re.compile(r"\ball\b[^?]{1,200}\b(?:give|enter|submit|report) (?:only )?their (?:sum|product)\b", re.I)
-_ALTERNATIVES = re.compile(r"\b(?:[A-Za-z]+, ){0,4}[A-Za-z]+,? or (?:an? )?[A-Za-z]+(?=[?.:])")
+_ASKS_TOTAL = regex(r"\ball\b[^?]{1,200}\b(?:give|enter|submit|report) (?:only )?their (?:sum|product)\b", re.I)
+_ALTERNATIVES = regex(r"\b(?:[A-Za-z]+, ){0,4}[A-Za-z]+,? or (?:an? )?[A-Za-z]+(?=[?.:])")
 _PROPERTIES = {"the parity of": ["even", "odd"], "the sign of": ["positive", "negative"]}
-_ASKS_NUMBER = re.compile(r"\b(?:how|what|find|compute|calculate|count|probability|number of)\b", re.IGNORECASE)
-_ROUNDED = re.compile(r"\s?(?:≈|\\approx)\s?(-?\d+\.\d+)(?=[\s.$}]*(?:\\[])]|[a-z]|\Z))")
+_ASKS_NUMBER = regex(r"\b(?:how|what|find|compute|calculate|count|probability|number of)\b", re.IGNORECASE)
+_ROUNDED = regex(r"\s?(?:≈|\\approx)\s?(-?\d+\.\d+)(?=[\s.$}]*(?:\\[])]|[a-z]|\Z))")
 _QUESTION_REACH = 1_000  # characters at the end of a problem
 
 Kind = Literal["value", "verdict", "date", "letter", "words"]

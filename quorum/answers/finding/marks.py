@@ -17,6 +17,7 @@ from quorum.answers.parsing.cleaning import split_choice, tidy
 from quorum.answers.parsing.notations import in_english_style, with_english_joiners
 from quorum.answers.parsing.numbers import LONGEST_ANSWER
 from quorum.answers.parsing.scales import without_scale_words
+from quorum.answers.patterns import regex
 
 MAX_SOLUTION = 50_000  # characters after the reasoning; the answer is at the end, and reading more takes too long
 _LONG = 3_000  # characters; of a longer text, the end is read first
@@ -27,19 +28,19 @@ _MARK_WORDS = ("boxed", "nswer", "####", "答案")
 _MAX_MARKS = 8  # places before the end of a long text that are read
 _CONCLUSION_REACH = 6_000  # characters
 
-_DIGIT = re.compile(r"\d")
-_ANNOTATION = re.compile(r"<<[^<>\n]{0,200}(?:>>|\Z)")  # GSM8K's calculations: 2*3=<<2*3=6>>6
-_RESULT_LINE = re.compile(r"(?<=\n)#### -?\d[\d,]*+(?:\.\d+)?(?![.)]? [A-Za-z])")
+_DIGIT = regex(r"\d")
+_ANNOTATION = regex(r"<<[^<>\n]{0,200}(?:>>|\Z)")  # GSM8K's calculations: 2*3=<<2*3=6>>6
+_RESULT_LINE = regex(r"(?<=\n)#### -?\d[\d,]*+(?:\.\d+)?(?![.)]? [A-Za-z])")
 _RULES = tuple(sign * 4 for sign in "-=_─━—")
-_RULE = re.compile(r"^[ \t]{0,8}[-=_─━—]{4,}[ \t]{0,8}\n", re.MULTILINE)
-_FORMATTING = re.compile(r"</?(?:b|i|u|em|strong|span|font|mark|p|div|code)(?:\s[^<>]{0,100})?>", re.IGNORECASE)
-_WORD = re.compile(r"(?<!\S)[A-Za-z']{2,30}(?=[\s.,;:!?]|\Z)")
-_CALCULATION = re.compile(r"\d ?[-+*/×÷x] ?[$(]?\d[^=\n]{0,80}=\Z")
-_AMOUNT = re.compile(r"\$?\d[\d,]*(?:\.\d+)?")
-_PLAIN_NUMBER = re.compile(r"(?:[-\d./{}]|\\[dt]?frac){1,40}")  # no unit or name that could tell two parts apart
+_RULE = regex(r"^[ \t]{0,8}[-=_─━—]{4,}[ \t]{0,8}\n", re.MULTILINE)
+_FORMATTING = regex(r"</?(?:b|i|u|em|strong|span|font|mark|p|div|code)(?:\s[^<>]{0,100})?>", re.IGNORECASE)
+_WORD = regex(r"(?<!\S)[A-Za-z']{2,30}(?=[\s.,;:!?]|\Z)")
+_CALCULATION = regex(r"\d ?[-+*/×÷x] ?[$(]?\d[^=\n]{0,80}=\Z")
+_AMOUNT = regex(r"\$?\d[\d,]*(?:\.\d+)?")
+_PLAIN_NUMBER = regex(r"(?:[-\d./{}]|\\[dt]?frac){1,40}")  # no unit or name that could tell two parts apart
 _MAX_TAG_WORDS = 5  # in a tag; more are a solution
 _SURE_WORDS = ("onfiden", "ertain", " sure")
-_CONFIDENCE = re.compile(
+_CONFIDENCE = regex(
     r"\b(?:(?P<own>my (?:confidence|certainty)"
     r"|(?:confidence|certainty)(?: level)? (?:in|for|regarding) (?:this|the|my) (?:answer|solution))"
     r"|(?:confidence|certainty)(?: level| score| of|(?=\**:| \()))(?!\sinterval)(?: \([^()\n]{1,12}\))?"
@@ -47,31 +48,31 @@ _CONFIDENCE = re.compile(
     r"(?:(?:is(?: at a| around| about)?:?|:)\s{0,8})?[\\\[$(*]{0,4}\s{0,4}\Z",
     re.IGNORECASE,
 )
-_CONFIDENT = re.compile(r"[\\)$% ]{1,6}(?:confident|(?:sure|certain)(?=[.!]| (?:of|about|that|in) ))\b")
-_PERCENTAGE = re.compile(r"(?:100|\d\d?(?:\.\d+)?)\s?(?:\\?%|/\s?10{1,2})?")
-_REMARK = re.compile(
+_CONFIDENT = regex(r"[\\)$% ]{1,6}(?:confident|(?:sure|certain)(?=[.!]| (?:of|about|that|in) ))\b")
+_PERCENTAGE = regex(r"(?:100|\d\d?(?:\.\d+)?)\s?(?:\\?%|/\s?10{1,2})?")
+_REMARK = regex(
     r"\b(?:check|verif|confirm|note\b|remark|indeed|in fact|alternat|another (?:way|method)|(?:can|could|may) also"
     r"|also (?:can|could)|by the way|for comparison)|[.$]\s+\([A-Za-z]{2,}\b(?![^()]*\))",
     re.IGNORECASE,
 )
-_CORRECTION = re.compile(
+_CORRECTION = regex(
     r"\b(?:wait|oops|sorry|however|mistake|error|wrong|incorrect|fail|forgot|missed|instead|should (?:be|have)|final"
     r"|correct(?:ion|ed| answer))|(?:\bnot|n't) (?:match|work|hold|right|correct|equal|satisf|\$?\d)"
     r"|[.?!:\n]\s*(?:actually|but|no)\b|\n\W*answer\b|####"
     r"|\bagain\b|\bre-?(?:check|comput|calculat)|\b(?:so|thus|therefore|hence),? the answer is\W*\Z",
     re.IGNORECASE,
 )
-_OTHER_CASE = re.compile(  # a last sentence that starts with a condition
+_OTHER_CASE = regex(  # a last sentence that starts with a condition
     r"(?:\A|[.!?\n])\W{0,8}(?:but |however, |and )?(?:(?:had|were|should|assuming|provided|otherwise|in case)\b"
     r"|(?P<may_go_on>with(?:out)?|for|when|under)\b(?! (?:this|that|these|the given)\b))"
     r"(?:(?!final|correct|total)[^.!?\n]|\.\d){0,200}\Z",
     re.IGNORECASE,
 )
-_SENTENCES = re.compile(
+_SENTENCES = regex(
     r"(?<=:)[\s*]*(?P<first>[A-Z](?:[^.\n]|\.\d){1,300})(?:(?s:.{0,300})\s(?P<conclusion>Therefore,.{1,200})\s*\Z)?"
 )
 # A whole reply that is a choice (`C`, `(C)`, `C. Paris`) or a verdict
-_SHORT_REPLY = re.compile(
+_SHORT_REPLY = regex(
     r"[*_$]{0,3}(?:\(?[A-K]\)?|(?:\([A-K]\)|[A-K][.)])(?:\s(?:[^\W\d]|['-]){1,30}){1,5}|(?i:yes|no|true|false))[.:*_$]{0,4}"
 )
 

@@ -3,15 +3,16 @@
 import re
 
 from quorum.answers.parsing.numbers import UNIT
+from quorum.answers.patterns import regex
 
 _SIGN_WORDS = ("egative ", "inus ")
-_NEGATIVE = re.compile(
+_NEGATIVE = regex(
     r"(?:(?<![\w-])[Nn]egative|(?P<lead>(?:\b(?:is|was|be|equals|gets?|gives|to|at|of|reaches|becomes)|[=:]) \**)minus)"
     r" (?=[$€£¥₹]?\d)(?![\d.]+-[a-z])"
 )
 _NUMERATORS = {"a": 1, "one": 1, "two": 2, "three": 3}
 _DENOMINATORS = {"half": 2, "third": 3, "quarter": 4, "fourth": 4, "fifth": 5, "eighth": 8}
-_FRACTION = re.compile(
+_FRACTION = regex(
     rf"(?<![\d.,/])(?P<whole>\d{{1,9}})(?P<unit> [a-z]{{2,12}})? and (?P<top>{'|'.join(_NUMERATORS)})[ -]"
     rf"(?P<bottom>{'|'.join(_DENOMINATORS)})s?\b(?!-| of\b| as\b)(?= (?P<next>[a-z]+)|)"
 )

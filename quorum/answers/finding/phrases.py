@@ -10,6 +10,7 @@ from quorum.answers.parsing.cleaning import clean
 from quorum.answers.parsing.exact import PRECISIONS, ball, precision
 from quorum.answers.parsing.numbers import LONGEST_ANSWER
 from quorum.answers.parsing.parser import parse
+from quorum.answers.patterns import regex
 from quorum.answers.policy import Inaccurate, ParseError, Unevaluable
 
 _COPULAS = (
@@ -31,12 +32,12 @@ ASCII_NOUNS = tuple(filter(str.isascii, SPACED_NOUNS))
 # An ending and an adjective may come between: "la respuesta correcta es", "răspunsul este"
 _IS = rf"[:：=][*_]{{0,4}}|[—–-]\s|(?<![^\W_])(?:{'|'.join(_COPULAS)})(?!\w)\s?[:：]?"
 _ADJECTIVE = rf"(?:\s(?!(?:{'|'.join(_COPULAS)})\s)[^\W\d_]{{3,12}}){{0,2}}"
-_AFTER_NOUN = re.compile(
+_AFTER_NOUN = regex(
     rf"[^\W\d_]{{0,4}}{_MARKUP}{_ADJECTIVE}{_MARKUP}\s{{0,2}}(?:(?:{_IS})\s?{_OPTION}|(?={_LETTER}[.)*]{{0,3}}\s*(?:\n|\Z)))",
     re.IGNORECASE,
 )
-_BEFORE_NUMBER = re.compile(rf"\s?(?={_NUMBER}|{_LETTER})", re.IGNORECASE)  # సమాధానం 15
-_AFTER_CONNECTED_NOUN = re.compile(
+_BEFORE_NUMBER = regex(rf"\s?(?={_NUMBER}|{_LETTER})", re.IGNORECASE)  # సమాధానం 15
+_AFTER_CONNECTED_NOUN = regex(
     rf"{_MARKUP}(?:应该?|就|應該)?\s?(?:是|为|為|选|選|应选|は|은|는|คือ|[:：=】〗\]]|(?={_NUMBER}))[*_]{{0,4}}[:：]?"
     r"(?:\s?(?:选项|選項|选|選))?"
 )
@@ -44,10 +45,10 @@ _AFTER_CONNECTED_NOUN = re.compile(
 _RESULTS = (
     "ergebnis lösung resultado solución resultat résultat risultato soluzione solution result итого результат 结果"
 ).split()
-_ALONE = re.compile(
+_ALONE = regex(
     rf"{_MARKUP}\s?[:：]{_MARKUP}\s?(?=(?:{_LETTER}|{_NUMBER}[\d.,/]*%?)[.)*]{{0,3}}\s*(?:\n|\Z))", re.IGNORECASE
 )
-_CHOOSES = re.compile(  # "so choose C", "option C is correct"
+_CHOOSES = regex(  # "so choose C", "option C is correct"
     r"(?:故|综上[，,]?|因此|所以|本题|此题|应该?|\A|\n)[选選](?![项項])(?:择|擇)?(?:选项|選項)?[:：]?"
     r"|(?:[选選][项項]|所以|因此|故|只有)(?=\s?[(（]?[a-k][)）]?\s?(?:[选選][项項])?(?:是|为|為)?(?:正确|正確|符合题意|对的))"
 )
@@ -90,7 +91,7 @@ def places_of(text: str, word: str) -> Iterator[int]:
         place = text.find(word, place + 1)
 
 
-_BEFORE = re.compile(
+_BEFORE = regex(
     r"(?:strictly\s|either\s)?(?:at\s(?:least|most)|(?:not?\s)?(?:less|more|fewer|greater|larger|smaller|bigger|higher|lower)\sthan"
     r"|(?:up\sto|under|over|above|below|beyond|between|anything|somewhere|any\snumber)(?=\s)"
     r"|(?:an?|one|any|some)\s(?:[a-z]{1,12}\s)?(?:multiple|divisor|factor|power)s?\sof|(?:one|some|any)\sof(?=\s[^a-z])"
@@ -105,14 +106,14 @@ _BEFORE = re.compile(
     r"|至少|至多|最多|大于|小于|不超过|多于|少于|少なくとも|最大でも|최소|최대",
     re.IGNORECASE,
 )
-_AFTER = re.compile(
+_AFTER = regex(
     r"\s(?:or|and)\s(?:more|less|fewer|greater|higher|lower|larger|smaller|above|below|over|under)\b|\sat\s(?:least|most)\b|\s(?:plus|minus|times)\s(?![\d$(\\])|\s(?:more|less|fewer)\sthan\b"
     r"|\sto\s\$?\d[\d,.]*\b(?!:|\s(?:decimal|significant|places?\b|[ds]\.?[pf]\b))"
     r"|\s(?:oder|ou|o|eller|of|или)\s(?:mehr|weniger|plus|moins|más|menos|mais|più|meno|meer|minder|больше|более|меньше)\b"
     r"|\s?[^\W\d_]{0,3}(?:以上|以下|未満|未满|以内|이상|이하|미만|초과)",
     re.IGNORECASE,
 )
-_END = re.compile(r"[.!?](?:\s|\Z)|\n|。|\Z")
+_END = regex(r"[.!?](?:\s|\Z)|\n|。|\Z")
 
 
 def limit_at(text: str, *, value_end: int | None = None) -> str | None:
@@ -126,18 +127,18 @@ def limit_at(text: str, *, value_end: int | None = None) -> str | None:
     return text[: end.start()].strip()[:LONGEST_ANSWER] if end else None
 
 
-_PLAIN_SENTENCE = re.compile(  # with one number or calculation
+_PLAIN_SENTENCE = regex(  # with one number or calculation
     r"(?P<before>[A-Za-z][A-Za-z'’]+,?(?: [A-Za-z'’,]+){1,20}) (?:[-+*/×÷x$\d.,() ]{3,80}= )?"
     r"(?P<value>-?\$?\d[\d,]*(?:\.\d+)?%?)(?P<after>(?: [A-Za-z]{2,}| a){0,8})\.?"
 )
-_LIMITS = re.compile(
+_LIMITS = regex(
     r"n['’]t\b|\b(?:not?|cannot|never|none|neither|least|most|than|or|but|except|any\w*|every\w*(?=.*\d)"
     r"|many|(?<!in )all|if|unless|times|half|twice|(?:in|de)creas\w+)\b",
     re.IGNORECASE,
 )
-_RELATES = re.compile(r"\b(?:of|by|to|from|above|below|under|over|beyond|within|mod(?:ulo)?|minus|negative|root)\Z")
+_RELATES = regex(r"\b(?:of|by|to|from|above|below|under|over|beyond|within|mod(?:ulo)?|minus|negative|root)\Z")
 _AMOUNTS = ("total of", "profit of", "amounts to", "comes to", "equal to")
-_CHANGES = re.compile(
+_CHANGES = regex(
     r"\b(?:\w+illion|thousand|hundred|dozen|squared|cubed|factorial|root|pi|mod(?:ulo)?|plus|minus|over(?! the)|below"
     r"|(?:third|quarter|fourth|fifth|sixth|seventh|eighth|ninth|tenth|hundredth)s?|halves|[ap]m)\b"
 )
@@ -153,7 +154,7 @@ def value_in_sentence(text: str) -> str | None:
 
 
 _CHOICE = r"(?P<letter>\(?[A-K]\)?)(?![\w'’(]|\s?[=+*/^<>]|\.\w)(?!(?<=A)\s[a-z])(?!(?<=I)\s[a-z])"
-_SETTLED = re.compile(
+_SETTLED = regex(
     r"(?i:\b(?:choos(?:e|ing)|pick(?:ing)?|select(?:ing)?|go(?:ing)?\swith|leav(?:es?|ing)|is|it['’]s|be|definitely|probably"
     r"|certainly|clearly|surely|likely|obviously|option|choice|letter|answer|remains?|say|guess|so|thus|hence|therefore|then"
     r"|prefer|take|only|just|must\sbe|no|think|believe|like|but|hmm)\b)[:,]?\s[*_`\"']{0,3}"
@@ -162,9 +163,7 @@ _SETTLED = re.compile(
     + _CHOICE.replace("letter", "reply")
     + r"(?=[.!*]{0,3}\Z)"
 )
-_FIRST = re.compile(
-    r"[*_`\"']{0,3}" + _CHOICE + r"[*_`\"']{0,3}(?:,?\s(?:because|since|as|is|[-–—])\s|,?\s\((?![A-K]\)))"
-)
+_FIRST = regex(r"[*_`\"']{0,3}" + _CHOICE + r"[*_`\"']{0,3}(?:,?\s(?:because|since|as|is|[-–—])\s|,?\s\((?![A-K]\)))")
 
 
 def chosen_letter(sentence: str) -> str | None:
@@ -181,12 +180,12 @@ def chosen_letter(sentence: str) -> str | None:
 
 
 _ABOUT = r"(?:(?:about|approximately|approx\.?|roughly|around|nearly|ca\.?|circa|environ|etwa|примерно)\s)?"
-_AGAIN = re.compile(
+_AGAIN = regex(
     rf"\s?(?:≈|≃|\\(?:approx|sim)(?![a-z])|~|,?(?:\s|\\text\s?\{{\s?)(?:or|i\.?e\.?,?|that\sis,?|which\s(?:is|equals)|equivalently)\s?\}}?\s?{_ABOUT}"
     rf"|\(\s?(?:or\s|i\.?e\.?,?\s|=|≈|~|\\approx(?![a-z]))?\s?{_ABOUT})\s?(?P<value>[^()=≈]{{1,60}}?)\s?\)?\Z"
 )
-_PLACES = re.compile(r"\d(?:\.(\d{1,30}))?(?![\d.,])")
-_PERCENT = re.compile(r"%|percent")
+_PLACES = regex(r"\d(?:\.(\d{1,30}))?(?![\d.,])")
+_PERCENT = regex(r"%|percent")
 _SHORTEST, _LONGEST = 5, 200  # characters
 
 

@@ -2,8 +2,10 @@
 
 import re
 
-_PROVE = re.compile(r"(?:^|[.,:;!)$\n])\s*(?:prove\b|show that\b)|证明|求证", re.IGNORECASE)
-_ASKS = re.compile(
+from quorum.answers.patterns import regex
+
+_PROVE = regex(r"(?:^|[.,:;!)$\n])\s*(?:prove\b|show that\b)|证明|求证", re.IGNORECASE)
+_ASKS = regex(
     r"[?？]|\b(?:find|determine|compute|calculate|evaluate|solve|disprove|how (?:many|much|long|far))\b"
     r"|(?:[.,;] |\b(?:and|then|hence) )(?:(?:give|state|count|obtain|deduce|estimate|list|write down|express) "
     r"(?:the|its|their)\b(?! (?:\w+ )?(?:proof|answer|step|reason|theorem|argument))|simplify\b|what is\b)"

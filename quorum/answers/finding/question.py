@@ -5,17 +5,18 @@ from functools import lru_cache
 
 from quorum.answers.finding.endings import question_labels
 from quorum.answers.parsing.literals import in_digits
+from quorum.answers.patterns import regex
 
 _SMALL = "one|two|three|four|five|six|seven|eight|nine"
-NUMBER_WORDS = re.compile(
+NUMBER_WORDS = regex(
     rf"(?<![\w-])(?:(?:zero|ten|eleven|twelve|(?:twen|thir|fou?r|fif|six|seven|eigh|nine)t(?:een|y)|{_SMALL}"
     r"|(?:hundred|thousand)(?: and)?|half|(?:third|quarter|fourth|fifth)s?)\b[ -]?){1,8}(?<![ -])(?!-)",
     re.IGNORECASE,
 )
-_NUMBER = re.compile(r"(?:(?<![\w)])-)?(?<![A-Z])\d+(?:,\d{3})*(?:[./]\d+)?")
-_QUESTION = re.compile(r"[^:]{1,30}:[\s*]*([A-Z][a-z]* [^?=\n]{1,600})(?:\?|\.?\s*\Z|\.\s+(?:A|Answer|Solution):)")
-_LABEL = re.compile(r"(?:Q|Question|Problem|Exercise|Human|User)(?: \d+)?\**:")  # a quick first test
-_HAS_ANSWERED = re.compile(r"(?:\d[a-z ]*|know|sure|idea)\.\Z")
+_NUMBER = regex(r"(?:(?<![\w)])-)?(?<![A-Z])\d+(?:,\d{3})*(?:[./]\d+)?")
+_QUESTION = regex(r"[^:]{1,30}:[\s*]*([A-Z][a-z]* [^?=\n]{1,600})(?:\?|\.?\s*\Z|\.\s+(?:A|Answer|Solution):)")
+_LABEL = regex(r"(?:Q|Question|Problem|Exercise|Human|User)(?: \d+)?\**:")  # a quick first test
+_HAS_ANSWERED = regex(r"(?:\d[a-z ]*|know|sure|idea)\.\Z")
 _REACH = 2_000  # characters; a longer reply marks its answer
 
 

@@ -12,6 +12,7 @@ from quorum.answers.finding.phrases import announcements, chosen_letter, first_f
 from quorum.answers.parsing.cleaning import split_choice, tidy
 from quorum.answers.parsing.numbers import LONGEST_ANSWER, Value, math_segment, read_value
 from quorum.answers.parsing.units import DATE
+from quorum.answers.patterns import regex
 
 _NOUN = (
     r"(?<![A-Za-z])(?:(?:final|correct|ultimate|numerical|overall)\s{1,2}){0,2}answers?(?![A-Za-z])"
@@ -24,7 +25,7 @@ _SCOPE = (
     r"(?:,?\s(?:in|to|for|of|as|with|rounded|expressed|then|therefore|thus|here|should|must|will|would)\b[^.:：!?\n]{0,80}?"
     r"|\s\([^()\n]{0,60}\))?"
 )
-_MARKER = re.compile(
+_MARKER = regex(
     rf"(?P<verb>(?:{_NOUN}){_MARKUP}{_SCOPE},?\s{{1,3}}(?:is|are|equals?|be|was|=)(?![A-Za-z])\s{{0,2}}[:：]?)"
     rf"|(?P<colon>(?:{_NOUN}|(?<![A-Za-z])ans(?=\s?[:.=])){_MARKUP}(?:\s\([^()\n]{{0,60}}\))?\s{{0,2}}[:：=][*_]{{0,4}})"
     rf"|(?P<mathematics>(?:{_NOUN}){_MARKUP}\s{{1,3}}(?=\$|\\[(\[]))"
@@ -44,7 +45,7 @@ _MARKER = re.compile(
 _OPENING_WORDS = ("####", "final", "ans", "roots")
 _INNER_WORDS = ("answer", "solution", "option", "choice", "a:", "a**:")
 _WIDE_INNER_WORDS = ("a：", "a**：")
-_LEAD = re.compile(r"^|(?=\s(?:is|are)\s|(?:final|correct|right|ultimate|numerical|overall)\s|[<\[])", re.MULTILINE)
+_LEAD = regex(r"^|(?=\s(?:is|are)\s|(?:final|correct|right|ultimate|numerical|overall)\s|[<\[])", re.MULTILINE)
 _REACH = 30  # "^        ##########the correct answer"
 # Letters that IGNORECASE equates but `lower` does not, and the one letter that `lower` turns into two.
 _OTHER_CASES = str.maketrans({"İ": "i", "ı": "i", "ſ": "s", "ᲀ": "в", "ᲂ": "о", "ᲄ": "т", "ᲅ": "т"})
@@ -97,7 +98,7 @@ def _possible_starts(lowered: str) -> list[int]:
     return sorted(starts)
 
 
-_FILLER = re.compile(
+_FILLER = regex(
     r"(?:[\s:：,*_}]|\b(?:therefore|thus|then|so|simply|just|approximately|about|roughly|around|exactly"
     r"|equal to|given by|clearly|indeed|hence|now|also|option|choice|equals|is|are|that|found to be)\b"
     r"|\bthe (?:number|value)(?=\s[-$\\\d])|\beither\b"
@@ -106,85 +107,83 @@ _FILLER = re.compile(
     re.IGNORECASE,
 )
 # A block of Python that is more than a value
-_PROGRAM = re.compile(r"[\s:：*_]{0,12}```py\w{0,5}[ \t\r]{0,8}\n(?:print\(|[^\n]*+\n(?!\s{0,8}```))")
-_ITEM_MARK = re.compile(
+_PROGRAM = regex(r"[\s:：*_]{0,12}```py\w{0,5}[ \t\r]{0,8}\n(?:print\(|[^\n]*+\n(?!\s{0,8}```))")
+_ITEM_MARK = regex(
     r"[ \t\r:：*_]{0,12}(?:\n\s{0,12}(?:[-–•+]|1[.)](?!(?s:.*)\n\s{0,8}2[.)]\s))[ \t]+(?=\S)"
     r"|[-–•][ \t]+(?=\*\*|(?i:yes|no|true|false)\b)|•)"
 )
-_BULLETS = re.compile(r"(?s:.)??[ \t\r:：*_]{0,12}((?:\n\s{0,12}[-–•*][ \t][^\n]{1,200}){2,20})")
-_PLACEHOLDER = re.compile(
+_BULLETS = regex(r"(?s:.)??[ \t\r:：*_]{0,12}((?:\n\s{0,12}[-–•*][ \t][^\n]{1,200}){2,20})")
+_PLACEHOLDER = regex(
     r"[\s:：*_]{0,12}< ?((?:[-$\\]{0,3}\d|\\[a-z])(?:[^<>,=\n]|,\d{3}){0,60}|(?i:yes|no|true|false)|[A-K]) ?>"
     r"(?![ \t]*[\d$\\])"
 )
 _NUMBER_STARTS = frozenset("0123456789$-\\")
-_DENIAL = re.compile(r"(?:not|never|neither|n't|no longer)\b", re.IGNORECASE)
+_DENIAL = regex(r"(?:not|never|neither|n't|no longer)\b", re.IGNORECASE)
 # Remarks about an answer: "a 2-digit number", "100% correct"
-_REMARK = re.compile(r"an? \d{1,9}-[a-z]|\d{1,3}\s?\\?% (?:correct|right|accurate|certain|sure)\b", re.IGNORECASE)
-_HYPOTHETICAL = re.compile(
+_REMARK = regex(r"an? \d{1,9}-[a-z]|\d{1,3}\s?\\?% (?:correct|right|accurate|certain|sure)\b", re.IGNORECASE)
+_HYPOTHETICAL = regex(
     r"\b(?:if|suppose|supposing|unless|whether|might|could|would|wrong|incorrect|guess(?:ed)?|think|thought|say|says|claims?)\b",
     re.IGNORECASE,
 )
 # The sentence is about something else: "The reward for this answer is 1", but not "The value of the answer is 1".
-_OTHER_SUBJECT = re.compile(
+_OTHER_SUBJECT = regex(
     r"\b(?:the|my|our|your|an?)\s(?:\w+\s){0,3}(?!(?:value|form|expression|formula|estimate|choice|option)\b)\w+"
     r"\s(?:for|of|in|on|with|to|from)\s(?:the|this|that|my|our|your|an?|each)\s(?:[\w'’]+(?:['’]s|ed|en)\s)?\Z",
     re.IGNORECASE,
 )
-_HEDGE = re.compile(r"\b(?:[Mm]aybe|[Pp]erhaps|[Pp]ossibly|[Pp]robably|likely|recall|remember)\b[^.!?\n]*\Z")
-_NUMBERED_TITLE = re.compile(r"\s{0,4}\d{1,2}[.)]\s{1,4}[^\W\d]")
-_AMOUNT_LINE = re.compile(r"[-$€£* ]{0,4}[\d.][\d.,/:]*+(?<!:)[%*]{0,3}(?: [^\W\d_]+\.?)?\s*(?:<.*)?|\(?[A-K]\)?\s*")
-_MORE_WORK = re.compile(r"\d|\*\*")
-_NO_ANSWER = re.compile(
+_HEDGE = regex(r"\b(?:[Mm]aybe|[Pp]erhaps|[Pp]ossibly|[Pp]robably|likely|recall|remember)\b[^.!?\n]*\Z")
+_NUMBERED_TITLE = regex(r"\s{0,4}\d{1,2}[.)]\s{1,4}[^\W\d]")
+_AMOUNT_LINE = regex(r"[-$€£* ]{0,4}[\d.][\d.,/:]*+(?<!:)[%*]{0,3}(?: [^\W\d_]+\.?)?\s*(?:<.*)?|\(?[A-K]\)?\s*")
+_MORE_WORK = regex(r"\d|\*\*")
+_NO_ANSWER = regex(
     r"(?:correct|right|wrong|incorrect|reasonable|clear|obvious|below|above|follow|known|unknown|unclear|verified|simple"
     r"|found|given|in\b|the\b|as\b|that\b|an?\b(?!\s(?:half|third|quarter|dozen|hundred|thousand|million|billion)\b)|to\b|see\b|shown|consistent|confirmed|good|fine|what|when|where|how|based"
     r"|step|this\b|these\b|we\b|i\b|you\b|let|reached|unique|already|still|even\b|odd\b|of\b|negative|positive|same|valid|invalid|hard|easy|\[|\.\.\.|…)",
     re.IGNORECASE,
 )
 # Remarks in a sentence, but answers after a colon or with a capital: "The answer is: odd", "The answer is Step 2"
-_LABEL = re.compile(
+_LABEL = regex(
     r"[`\"']?((?:(?:an?|the|not) )?(?:(?:in)?(?:correct|valid|consistent)|right|wrong|even|odd|negative|positive|same"
     r"|unique|unknown|simple|good|hard|easy|neither|never)(?: (?:tri)?angle| number| function)?|step \d{1,3}\b)"
     r"[*_`\"' ]{0,4}(?:[.!](?!\d)|$|(?:,? (?:because|since|where)|(?<!\d) [-–—(]))",
     re.IGNORECASE | re.MULTILINE,
 )
 # What explains an answer in words: "yes, because it has 2 divisors", "Yes (2 divisors)"
-_REASON = re.compile(r",?\s(?:because|since)\b|(?<!ed)(?<!en),?\sas\b|\s\(", re.IGNORECASE)
-_MINUS = re.compile(r"(?:negative|minus)\s(?=[$€£¥₹]?\d)", re.IGNORECASE)
-_TIME = re.compile(r"\d{1,2}(?::\d\d)?\s?[AP]\.\s?M\b\.?", re.IGNORECASE)
-_NEXT_SENTENCE = re.compile(r"(?:[a-z]{2}|[\d\"”'’])[.!?]\s+[A-Z]")
+_REASON = regex(r",?\s(?:because|since)\b|(?<!ed)(?<!en),?\sas\b|\s\(", re.IGNORECASE)
+_MINUS = regex(r"(?:negative|minus)\s(?=[$€£¥₹]?\d)", re.IGNORECASE)
+_TIME = regex(r"\d{1,2}(?::\d\d)?\s?[AP]\.\s?M\b\.?", re.IGNORECASE)
+_NEXT_SENTENCE = regex(r"(?:[a-z]{2}|[\d\"”'’])[.!?]\s+[A-Z]")
 # "no, since ..." and "no - it is", but not "no solution" or "yes, no"
-_VERDICT = re.compile(
-    r"[\"'“]?(yes|no)[\"'”*]{0,2}(?:\.(?!\s?\d)|!|\s*\Z|(?:[,;]|\s[-–—])\s(?!yes\b|no\b))", re.IGNORECASE
-)
-_OPENS_LINE = re.compile(
+_VERDICT = regex(r"[\"'“]?(yes|no)[\"'”*]{0,2}(?:\.(?!\s?\d)|!|\s*\Z|(?:[,;]|\s[-–—])\s(?!yes\b|no\b))", re.IGNORECASE)
+_OPENS_LINE = regex(
     r"(?:\A|\n|[.!?$\]*]\s)[ \t#*_>\d.)-]{0,10}(?:(?:so|therefore|thus|hence|and),?\s)?"
     r"(?:(?:the|our|my)\s)?\Z",
     re.IGNORECASE,
 )
-_LINE = re.compile(r"[^\n。]{1,400}")
-_SENTENCE_END = re.compile(r"(?<!\bMr)(?<!\bMs)(?<!\bDr)(?<!\bSt)(?<!\bMrs)[.!?](?:\s|$)")
-_DANGLING = re.compile(
+_LINE = regex(r"[^\n。]{1,400}")
+_SENTENCE_END = regex(r"(?<!\bMr)(?<!\bMs)(?<!\bDr)(?<!\bSt)(?<!\bMrs)[.!?](?:\s|$)")
+_DANGLING = regex(
     r"\b(?:is|are|was|were|has|have|had|will|should|would|can|the|an?|of|to|for|in|by|and|or|with)\Z",
     re.IGNORECASE,
 )
 # What a number counts does something: "6 tickets cost", but not "6 because", "6, the cost of" or "6 tickets"
-_SUBJECT = re.compile(
+_SUBJECT = regex(
     r"(?<!,)(?:\s(?!because|since|which|as\b|if\b)[^\W\d_]{1,20}){0,4}?\s(?:costs?|weighs?|takes?"
     r"|makes?|gives?|equals?|earns?|needs?|holds?"
     r"|contains?|fills?|uses?|requires?|have|has|sells? for|(?:is|are) (?:worth|equal to|(?=[$€£]))"
     r"|pays?|reads?|drives?|travels?|walks?|produces?|lasts?|form|yields?)\b(?=[^\n]{0,80}\d)",
     re.IGNORECASE,
 )
-_WRITTEN_OUT = re.compile(r"\s{0,3}(?:[^\W\d_]{1,20}\s){0,3}(?:[-+*/x×÷=]|\\times|\\div)\s{0,3}[$\d(\\]")
-_OWN_QUESTION = re.compile(r"[^?\n]{1,60}\?\s+(?=\S)")  # 10 or 12? 12.
-_COUNTED = re.compile(r"\b(?:[Ff]or|[Ww]ith|has|gets|got)\s\d{1,9}\s\Z")  # for 4 correct answers
-_WITHDRAWN = re.compile(r"\?\s{0,2}No[.,:!]")  # "The answer is 10? No."
-_OPEN_QUOTE = re.compile(r"(?<![^\s:*])'(?:[^'\n]|(?<=\w)'(?=\w))*\Z")
+_WRITTEN_OUT = regex(r"\s{0,3}(?:[^\W\d_]{1,20}\s){0,3}(?:[-+*/x×÷=]|\\times|\\div)\s{0,3}[$\d(\\]")
+_OWN_QUESTION = regex(r"[^?\n]{1,60}\?\s+(?=\S)")  # 10 or 12? 12.
+_COUNTED = regex(r"\b(?:[Ff]or|[Ww]ith|has|gets|got)\s\d{1,9}\s\Z")  # for 4 correct answers
+_WITHDRAWN = regex(r"\?\s{0,2}No[.,:!]")  # "The answer is 10? No."
+_OPEN_QUOTE = regex(r"(?<![^\s:*])'(?:[^'\n]|(?<=\w)'(?=\w))*\Z")
 _QUOTE_REACH = 200  # characters
-_LIST = re.compile(r"\s{0,4}1[.)]\s")
-_WORDS = re.compile(r"[\w'’(),./+\- ]{1,60}")
-_FIRST_STEP = re.compile(r"[\s*_]*+(.+?)(?:[.!。](?!\S)|。|$)", re.MULTILINE)
-_EXPLAINS = re.compile(
+_LIST = regex(r"\s{0,4}1[.)]\s")
+_WORDS = regex(r"[\w'’(),./+\- ]{1,60}")
+_FIRST_STEP = regex(r"[\s*_]*+(.+?)(?:[.!。](?!\S)|。|$)", re.MULTILINE)
+_EXPLAINS = regex(
     r"\W*(?:(?:step.by.step )?(?:expla|reason|solution|work)|because|since|here|to see|why|this is)", re.I
 )
 

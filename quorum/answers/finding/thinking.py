@@ -4,17 +4,18 @@ import re
 from typing import Literal
 
 from quorum.answers.finding.boxes import final_tag
+from quorum.answers.patterns import regex
 
 MARKER_REACH = 40  # characters at the end of a prompt that are searched for a marker
 
 # Reasoning runs to 200,000 characters. A pattern is fast on those only if it begins with one fixed character, so the
 # markers in angle brackets have a pattern, and the others are searched as plain text.
 _TAGS = "(?i:think|thinking|thought|seed:think|mm:think|reasoning|scratchpad)"
-_OPENS = re.compile(
+_OPENS = regex(
     rf"<(?:{_TAGS}>|\|open\|>think<\|sep\|>|\|begin_of_thought\|>|\|channel\|>analysis(?:<\|message\|>)?"
     r"|\|channel>thought|\|START_THINKING\|>)"
 )
-_CLOSES = re.compile(
+_CLOSES = regex(
     rf"<(?:/{_TAGS}>|\|end_of_thought\|>|\|channel\|>final(?:<\|message\|>)?"
     r"|channel\|>|\|END_THINKING\|>|\|im_start\|>answer\b|\|(?:close\|>think|open\|>response)<\|sep\|>)"
 )
@@ -22,25 +23,25 @@ _EXPLANATION_END = "</reasoning>"
 _PLAIN_OPENS = ("[THINK]", "◁think▷")
 _PLAIN_CLOSES = ("[/THINK]", "◁/think▷", "assistantfinal")
 # The channels of gpt-oss, decoded without special tokens: "analysisWe add them.assistantfinalIt is 5."
-_BARE_CHANNEL = re.compile(r"\s{0,4}(?:assistant)?analysis(?=[A-Z])")
-_LEADING_ROLE = re.compile(
+_BARE_CHANNEL = regex(r"\s{0,4}(?:assistant)?analysis(?=[A-Z])")
+_LEADING_ROLE = regex(
     r"\s{0,8}(?:<\|(?!begin_of_box|begin_of_thought|channel\|>analysis)[a-z_]{1,20}\|>|<s>|<bos>|(?:assistant|Assistant)\b:?|\s){1,12}"
 )
-_ROLE_START = re.compile(r"\s*(?:<|[aA]ssistant)")
+_ROLE_START = regex(r"\s*(?:<|[aA]ssistant)")
 # In the chat templates of ChatML, Llama, Gemma, OpenAI's open models, Phi, DeepSeek and Mistral
 TURN_START = r"(?:<\|im_start\|>|<\|start_header_id\|>|<start_of_turn>|<\|turn>|<\|start\|>|<\|channel\|>)"
-REPLY_HEADER = re.compile(
+REPLY_HEADER = regex(
     rf"{TURN_START}[ \t]{{0,4}}(?:assistant|model)\b(?:<\|end_header_id\|>|<\|message\|>)?"
     r"|<\|assistant\|>|<｜Assistant｜>|\[/INST\]"
 )
 # A text that begins with the turn of the system or the user holds its prompt, up to the header of the reply.
-_PROMPT = re.compile(
+_PROMPT = regex(
     r"(?:<\|begin_of_text\|>|<｜begin▁of▁sentence｜>|<s>|<bos>|\[gMASK\]<sop>|\s){0,12}"
     rf"(?:(?:{TURN_START}|<\|)(?:system|user)\b|(?:system|user)\n|\[INST\]|\[SYSTEM_PROMPT\]"
     r"|(?:(?<=sentence｜>)[^<]{0,2000}+)?<｜User｜>)"
 )
-_PROMPT_END = re.compile(rf"(?:{REPLY_HEADER.pattern})(?:\s*<\|im_start\|>think\b)?|\n(?:assistant|model)\n")
-_INSTRUCTION = re.compile(
+_PROMPT_END = regex(rf"(?:{REPLY_HEADER.pattern})(?:\s*<\|im_start\|>think\b)?|\n(?:assistant|model)\n")
+_INSTRUCTION = regex(
     r"\b(?:e\.g\.|for example|like (?:this|so)|format|(?:end|finish|close|conclude)(?: \w+){0,2} with"
     r"|your (?:final )?(?:answer|response)(?! is\b))"
     r"|(?:^|[.:,!]\s|\b(?:please|and|then|must|should) )(?:put|write|give|place|enclose|wrap|state|present|provide"
@@ -50,9 +51,9 @@ _INSTRUCTION = re.compile(
 )
 _MAX_INSTRUCTION = 2_000  # characters
 _MIN_PROBLEM = 10  # characters; a shorter one may occur in its solution by chance
-_CODE = re.compile(r"^```python\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
-_CALL = re.compile(_CODE.pattern + r"\n```output\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
-_JSON_CALL = re.compile(  # small models forget closing quotes and braces
+_CODE = regex(r"^```python\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
+_CALL = regex(_CODE.pattern + r"\n```output\n(?:(?!^```).)*+```$", re.DOTALL | re.MULTILINE)
+_JSON_CALL = regex(  # small models forget closing quotes and braces
     r'\{\s*+"name": ?"[\w.]{1,40}",\s*+"(?:arguments|parameters)": ?\{\s*+"code": ?'
     r'(?:"""(?s:.*?)(?:"""|\Z)|"(?:[^"\\\n]|\\.)*+"?)(?:\s*+\}){0,2}'
 )
@@ -66,16 +67,16 @@ _TOOL_OUTPUTS = {  # how they open, and how they close
     "<|start|>functions.": "<|end|>",
     "<|start|>python": "<|end|>",
 }
-_TOOL_OUTPUT_START = re.compile("|".join(re.escape(opening) for opening in _TOOL_OUTPUTS if opening[0] == "<"))
-_TOOL_OUTPUT = re.compile(  # many times faster than with `.*?`
+_TOOL_OUTPUT_START = regex("|".join(re.escape(opening) for opening in _TOOL_OUTPUTS if opening[0] == "<"))
+_TOOL_OUTPUT = regex(  # many times faster than with `.*?`
     "|".join(
         rf"{re.escape(a)}(?:[^\{b[0]}]++|(?!{re.escape(b)}).)*+(?:{re.escape(b)})?" for a, b in _TOOL_OUTPUTS.items()
     )
 )
-_TOOL_CALL = re.compile(r"<(tool_call|code)>(?:[^<]++|(?!</\1>).)*+(?:</\1>)?")
+_TOOL_CALL = regex(r"<(tool_call|code)>(?:[^<]++|(?!</\1>).)*+(?:</\1>)?")
 _ANALYSIS = "<|channel|>analysis<|message|>"
-_LAST_OUTPUT = re.compile(r".*<\|start\|>(?:python|functions\.).*?(?:<\|end\|>|\Z)", re.DOTALL)
-_END_OF_TURN = re.compile(r"(?:<[|｜][^<>\s]{1,30}>|^(?:user|tool)$|(?<=>)(?:user|tool)|\s){1,8}\Z", re.MULTILINE)
+_LAST_OUTPUT = regex(r".*<\|start\|>(?:python|functions\.).*?(?:<\|end\|>|\Z)", re.DOTALL)
+_END_OF_TURN = regex(r"(?:<[|｜][^<>\s]{1,30}>|^(?:user|tool)$|(?<=>)(?:user|tool)|\s){1,8}\Z", re.MULTILINE)
 _END_OF_TURN_REACH = 60  # characters
 _TAIL = 4_000  # characters; most solutions after reasoning are shorter
 

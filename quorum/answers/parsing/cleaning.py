@@ -7,11 +7,12 @@ import re
 import unicodedata
 
 from quorum.answers.parsing.numbers import DOLLAR, LONGEST_ANSWER
+from quorum.answers.patterns import regex
 
 SUPERSCRIPTS = str.maketrans("⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁽⁾ⁿⁱˣ", "0123456789+-()nix")
 SUBSCRIPTS = str.maketrans("₀₁₂₃₄₅₆₇₈₉₊₋₍₎ₙₖ", "0123456789+-()nk")
-_SUPERSCRIPT_RUN = re.compile("[⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁽⁾ⁿⁱˣ]+")
-_SUBSCRIPT_RUN = re.compile("[₀₁₂₃₄₅₆₇₈₉₊₋₍₎ₙₖ]+")
+_SUPERSCRIPT_RUN = regex("[⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁽⁾ⁿⁱˣ]+")
+_SUBSCRIPT_RUN = regex("[₀₁₂₃₄₅₆₇₈₉₊₋₍₎ₙₖ]+")
 
 _FRACTIONS = {
     "½": (1, 2), "⅓": (1, 3), "⅔": (2, 3), "¼": (1, 4), "¾": (3, 4), "⅕": (1, 5), "⅖": (2, 5), "⅗": (3, 5),
@@ -60,37 +61,37 @@ _CHARACTERS = str.maketrans(
     }
 )
 
-_GREEK_RUN = re.compile("[\u0370-\u03ff\u1f00-\u1fff]+")
+_GREEK_RUN = regex("[\u0370-\u03ff\u1f00-\u1fff]+")
 
-_DOUBLED_BACKSLASH = re.compile(r"\\\\(?=[A-Za-z{}!,;:])")
-_TIGHT_COMMA = re.compile(r",\s*\\!\s*")
-_TIGHT_GROUP = re.compile(r"(?<=\d)\\!(?=\d{3}(?!\d))")
-_GROUP_SPACE = re.compile(r"(?<=\d)(?:\\[,;:!]|~|\{\\[,;:!]\}|\{ \})\s*(?=\d{3}(?!\d))")
-_DECIMAL_COMMA = re.compile(r"(?<=\d)\{,\}(?=\d)(?!\d{3}(?!\d))")  # 3{,}14, but not 1{,}000
-_BRACED_COMMA = re.compile(r"\s?\{\s?,\s?\}\s?")
-_GLUED_QUAD = re.compile(r"\\q?quad(?=[A-Za-z])")
-_COLOR = re.compile(  # \textcolor{red}{27}, {\color{blue} 27}, \bbox[yellow]{27}, \style{color:red}{27}
+_DOUBLED_BACKSLASH = regex(r"\\\\(?=[A-Za-z{}!,;:])")
+_TIGHT_COMMA = regex(r",\s*\\!\s*")
+_TIGHT_GROUP = regex(r"(?<=\d)\\!(?=\d{3}(?!\d))")
+_GROUP_SPACE = regex(r"(?<=\d)(?:\\[,;:!]|~|\{\\[,;:!]\}|\{ \})\s*(?=\d{3}(?!\d))")
+_DECIMAL_COMMA = regex(r"(?<=\d)\{,\}(?=\d)(?!\d{3}(?!\d))")  # 3{,}14, but not 1{,}000
+_BRACED_COMMA = regex(r"\s?\{\s?,\s?\}\s?")
+_GLUED_QUAD = regex(r"\\q?quad(?=[A-Za-z])")
+_COLOR = regex(  # \textcolor{red}{27}, {\color{blue} 27}, \bbox[yellow]{27}, \style{color:red}{27}
     r"\\(?:bbox\s?\[[^\[\]]{0,60}\]|(?:style|class|cssId)\s?\{[^{}]{0,60}\}|fcolorbox\s?\{[^{}]{0,40}\}\s?\{[^{}]{0,40}\}"
     r"|(?:text|cell|row|math)?color(?:box)?\s?(?:\[[^\[\]]{0,20}\]\s?)?\{[^{}]{0,40}\})"
     r"(?:(?<![A-Za-z^_])\{(?P<colored>[^{}]*)\})?"
 )
-_MODULUS = re.compile(  # (mod 7) and \pmod 7
+_MODULUS = regex(  # (mod 7) and \pmod 7
     r"\(\s?(?:\\b?mod(?![a-z])|(?:\\(?:text|mathrm|operatorname)\s?\{\s?)?mod\b)[\s{}~]{0,4}(?P<bracketed>\d{1,30}|[a-z])[\s}]{0,2}\)"
     r"|\\pmod\s?(?P<bare>\d{1,30}|[a-z])(?!\w)"
 )
-_PLAIN_MODULUS = re.compile(r"\\b?mod(?=[\s{]?\d)")  # x \equiv 5 \mod 7
-_DELIMITERS = re.compile(r"(?<!\\)\\[()\[\]]")
-_BOX = re.compile(r"\\(?:boxed|fbox)\s*(?=\{)")
-_WHOLE_BOX = re.compile(r"\s*\\(?:boxed|fbox)\s*\{((?:[^{}]|\{[^{}]*\})*)\}\s*")
+_PLAIN_MODULUS = regex(r"\\b?mod(?=[\s{]?\d)")  # x \equiv 5 \mod 7
+_DELIMITERS = regex(r"(?<!\\)\\[()\[\]]")
+_BOX = regex(r"\\(?:boxed|fbox)\s*(?=\{)")
+_WHOLE_BOX = regex(r"\s*\\(?:boxed|fbox)\s*\{((?:[^{}]|\{[^{}]*\})*)\}\s*")
 _WRAPPING = ' \t\r\n*`"\u201c\u201d'
-_LEAD = re.compile(
+_LEAD = regex(
     r"(?:\\approx|\\therefore|(?:\\text\s*\{)?\s*(?:the\s+)?(?:final\s+)?answer(?:\s+is|\s*:)\s*:?\s*\}?)\s*",
     re.IGNORECASE,
 )
 _LEAD_STARTS = frozenset("\\aAtTfF")
-_DOLLAR = re.compile(r"(?<!\\)\$")
-_MODULE = re.compile(r"\b(?:np|numpy|math|sympy)\.(?=[a-z])(log(?=\([^,]*\Z))?")  # np.sqrt(2)
-_TIMES_TEN = re.compile(r"(?<=\d) ?x ?(?=10 ?\^)")  # as in `3 x 10^8`
+_DOLLAR = regex(r"(?<!\\)\$")
+_MODULE = regex(r"\b(?:np|numpy|math|sympy)\.(?=[a-z])(log(?=\([^,]*\Z))?")  # np.sqrt(2)
+_TIMES_TEN = regex(r"(?<=\d) ?x ?(?=10 ?\^)")  # as in `3 x 10^8`
 _TAIL = " \t\r\n.,;:!\\"
 
 
@@ -159,24 +160,24 @@ def _strip_tail(text: str) -> str:
 
 # The letter of a choice before its value: `(D) 24`, `\textbf{(D)}\ 24`, `D) $300`
 
-_CHOICE = re.compile(
+_CHOICE = regex(
     r"(?:\\(?:text|textbf|textrm|mathrm|mathbf|mbox|bf|rm)\s?\{\s{0,2}\(?[A-K]\)\s{0,2}\}"
     r"|\([A-K]\)(?=\\|\s|~|\$)|[A-K][.):]\s)"
     r"(?:\\[ ,;:]|\\q?quad|~|:|\s){0,8}"
     r"(?=[-−]?[\d$.]|\\(?:d?frac|tfrac|sqrt|text|\$|pi|left))"
 )
-_SELF_NAMED = re.compile(
+_SELF_NAMED = regex(
     r"(?:\\text\w{0,6}\s?\{\s{0,2})?(?:the )?(?:final |correct )?answer(?: is\b:?|\s?:)\s{0,3}\}?\s{0,3}",
     re.IGNORECASE,
 )
-_EQUALS = re.compile(r"(?<![<>!:=])=(?![=>])")
+_EQUALS = regex(r"(?<![<>!:=])=(?![=>])")
 _QUOTES = (("``", "''"), ("'", "'"), ("‚", "‘"), ("„", "“"), ("‹", "›"), ("「", "」"), ("『", "』"), ("[[", "]]"))
 _QUOTE_STARTS = frozenset(opening[0] for opening, _ in _QUOTES)
-_ARITHMETIC = re.compile(r"[-+*/^(×÷·−]|!(?!=)|\\(?:times|cdot|div|d?frac|sqrt|binom)\b")
-_TIMES = re.compile(r"(?<=\d)\s?x\s?(?=\d)")
-_FUNCTION_NAME = re.compile(r"\\(?!text|mbox|math|begin|end)[A-Za-z]+")
-_IN_BRACKETS = re.compile(r"\([^()]*\)|\{[^{}]*\}")
-_NEXT_ITEM = re.compile(r"(?<!\\)(?:;|,(?!\d{3}(?!\d)))|\\q?quad|\\\\|[，；、]")
+_ARITHMETIC = regex(r"[-+*/^(×÷·−]|!(?!=)|\\(?:times|cdot|div|d?frac|sqrt|binom)\b")
+_TIMES = regex(r"(?<=\d)\s?x\s?(?=\d)")
+_FUNCTION_NAME = regex(r"\\(?!text|mbox|math|begin|end)[A-Za-z]+")
+_IN_BRACKETS = regex(r"\([^()]*\)|\{[^{}]*\}")
+_NEXT_ITEM = regex(r"(?<!\\)(?:;|,(?!\d{3}(?!\d)))|\\q?quad|\\\\|[，；、]")
 _MOST_LAYERS = 50
 
 

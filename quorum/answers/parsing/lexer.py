@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 from quorum.answers.parsing.exact import FUNCTIONS as EXACT_FUNCTIONS
 from quorum.answers.parsing.nodes import Node
+from quorum.answers.patterns import regex
 from quorum.answers.policy import ParseError
 
 # LaTeX commands that only change the appearance
@@ -53,10 +54,10 @@ _WORDS = {"or": "or", "and": "and", "percent": "%", "percentage": "%", "pct": "%
 
 _NUMBER_SETS = {"R": "reals", "Z": "integers", "Q": "rationals", "N": "naturals", "C": "complexes"}
 UNIT_LETTERS = frozenset("mgsLhNJWVAK")  # more often variables; words.py decides
-_TEXT = re.compile(r"\\(?:text(?:bf|it|rm|normal|sf|up)?|mbox|emph)\s*\{([^{}]*)\}")
-_UNIT = re.compile(r"[A-Za-z]+\s*/\s*[A-Za-z]+|[mgsLhNJWVAK]")
+_TEXT = regex(r"\\(?:text(?:bf|it|rm|normal|sf|up)?|mbox|emph)\s*\{([^{}]*)\}")
+_UNIT = regex(r"[A-Za-z]+\s*/\s*[A-Za-z]+|[mgsLhNJWVAK]")
 
-_TOKEN = re.compile(
+_TOKEN = regex(
     r"""(?P<space>\s+|~)
     | (?P<hex>0[xX][0-9A-Fa-f]{1,1000}(?![0-9A-Za-z]))
     | (?P<num>(?:\d+\.\d*|\.\d+)[eE][-+]?\d+(?![A-Za-z])|\d+[eE](?:\d+|[-+]\d{2,})(?![A-Za-z])
@@ -76,9 +77,9 @@ _TOKEN = re.compile(
     """,
     re.VERBOSE | re.ASCII,
 )
-_SPACED_THOUSANDS = re.compile(r"\d{1,3}(?: \d{3})+(?![\d,/.]|\s*/)", re.ASCII)
-_COMMA_DIGITS = re.compile(r"\d+(?:,\d+)+", re.ASCII)
-_THOUSANDS = re.compile(r"[1-9]\d{0,2}(?:,\d{3})+")
+_SPACED_THOUSANDS = regex(r"\d{1,3}(?: \d{3})+(?![\d,/.]|\s*/)", re.ASCII)
+_COMMA_DIGITS = regex(r"\d+(?:,\d+)+", re.ASCII)
+_THOUSANDS = regex(r"[1-9]\d{0,2}(?:,\d{3})+")
 
 
 class Token(NamedTuple):

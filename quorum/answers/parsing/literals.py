@@ -8,6 +8,7 @@ from flint import acb, arb, fmpq, fmpz, fmpz_mat
 
 from quorum.answers.parsing.exact import precision, round_significant
 from quorum.answers.parsing.nodes import Number
+from quorum.answers.patterns import regex
 from quorum.answers.policy import ParseError, TooLarge
 
 MAX_EXPONENT = 20_000
@@ -86,7 +87,7 @@ _PARTS = dict(zip("half third quarter fourth fifth sixth eighth tenth".split(), 
 _PARTS |= {f"{part}s": value for part, value in _PARTS.items()} | {"halves": 2}
 _AFTER_ARTICLE = frozenset((*_PARTS, "dozen", "hundred", *_SCALES))
 _NOT_UNITS = frozenset((*_SMALL, "hundred", *_SCALES, "and"))
-_UNIT = re.compile(r"(?P<number>.+) (?P<unit>[a-z]{3,20})", re.IGNORECASE)
+_UNIT = regex(r"(?P<number>.+) (?P<unit>[a-z]{3,20})", re.IGNORECASE)
 _LONGEST = 100  # characters
 
 

@@ -4,10 +4,11 @@ import re
 
 from quorum.answers.parsing.lexer import Token, tokenize, without_text_commands
 from quorum.answers.parsing.words import FIGURES, decide_letters, is_word
+from quorum.answers.patterns import regex
 
 _BRACKET = r"\\[{}]|\\(?:begin|end)(?![a-z])|[()\[\]{}]"
-_EQUALS = re.compile(rf"(?P<cut>(?<![<>!=]):?=(?![=<>]))|{_BRACKET}|\\.")
-_ITEMS = re.compile(rf"(?P<cut>[,;]|\\text\s?\{{\s*(?:and|or)\s*\}}|\b(?:and|or)\b)|{_BRACKET}|\\.")
+_EQUALS = regex(rf"(?P<cut>(?<![<>!=]):?=(?![=<>]))|{_BRACKET}|\\.")
+_ITEMS = regex(rf"(?P<cut>[,;]|\\text\s?\{{\s*(?:and|or)\s*\}}|\b(?:and|or)\b)|{_BRACKET}|\\.")
 _MAX_NAME = 200  # characters
 
 
@@ -37,17 +38,15 @@ def _split(text: str, pattern: re.Pattern[str]) -> list[str]:
 # m words that name an extreme value or a total, O an operator such as \lim or \det, F a sign such as \angle, and
 # (, [ or { for a whole bracket.
 _SCRIPTS = r"(?:_[xX1wmO{]|'|\^[*'{])*"
-_SIMPLE_NAME = re.compile(r"[xX]'*(?:_[xX1wm{])?")
-_NAME = re.compile(
+_SIMPLE_NAME = regex(r"[xX]'*(?:_[xX1wm{])?")
+_NAME = regex(
     rf"[wm]*[wm]:?(?:F?[xXw]{_SCRIPTS})?[(\[]?|[wm]*[mO].*|(?:X|x(?=[_'^])){_SCRIPTS}[(\[]?|x?F[xXw{{]{_SCRIPTS}|\[|\|[Xw]\|"
     rf"|\|\|[xX]{_SCRIPTS}\|\|"
 )
 _OPERATORS = frozenset("lim limsup liminf max min sup sum prod int iint iiint oint det dim deg Pr gcd lcm #".split())
-_TOTAL = re.compile(
-    r"\b(?:m(?:ax|in)(?:imum|imal)?|largest|smallest|greatest|least|value|sum|number|total|area)\b", re.I
-)
-_FIGURE = re.compile(r"(?:(?!\\begin|\\infty)[^,+\-=])*")
-_EXPONENT = re.compile(r"\^\s*\{(?!\s*(?:\*|\\(?:ast|star|prime)|\(|-\s*1\s*\}))")
+_TOTAL = regex(r"\b(?:m(?:ax|in)(?:imum|imal)?|largest|smallest|greatest|least|value|sum|number|total|area)\b", re.I)
+_FIGURE = regex(r"(?:(?!\\begin|\\infty)[^,+\-=])*")
+_EXPONENT = regex(r"\^\s*\{(?!\s*(?:\*|\\(?:ast|star|prime)|\(|-\s*1\s*\}))")
 
 
 def is_name(left: str) -> bool:
@@ -86,8 +85,8 @@ def _character(token: Token) -> str:
     return "1" if kind == "num" else value[-1] if kind == "op" and value in r"\{([_^'*|:" else "?"
 
 
-_NEXT_EQUATION = re.compile(r"(?<=[\w)}]) *+(?:\\q?quad|\n)\s*(?=[A-Za-z](?:\s*_[\s{]*\w[\s}]*)?\s*=)")
-_COORDINATE = re.compile(r"(?<![A-Za-z\\])[a-z]{0,2}[xyz]")
+_NEXT_EQUATION = regex(r"(?<=[\w)}]) *+(?:\\q?quad|\n)\s*(?=[A-Za-z](?:\s*_[\s{]*\w[\s}]*)?\s*=)")
+_COORDINATE = regex(r"(?<![A-Za-z\\])[a-z]{0,2}[xyz]")
 
 
 def without_name(cleaned: str) -> str:
@@ -115,12 +114,12 @@ def _with_word_as_name(item: str) -> str:
     return "=".join([rf" \text{{{word}:}}", *right])
 
 
-_THEN = re.compile(
+_THEN = regex(
     r"\\(?:Rightarrow|Longrightarrow|implies|therefore)(?![a-z])|[.,;]\s*(?:then|so|thus|hence|therefore)\b,?", re.I
 )
-_SINCE = re.compile(r"\s*(?:since|because)\b.*,(?=\s*(?:the|we)\b)", re.I | re.DOTALL)
-_SUBJECT = re.compile(r"\s*(?:[A-Za-z'’]+(?:_\{?\w+\}?)?[\s-]+){1,10}?(?:is|are|equals|get|have)\s+(?=\S)")
-_CONDITION = re.compile(
+_SINCE = regex(r"\s*(?:since|because)\b.*,(?=\s*(?:the|we)\b)", re.I | re.DOTALL)
+_SUBJECT = regex(r"\s*(?:[A-Za-z'’]+(?:_\{?\w+\}?)?[\s-]+){1,10}?(?:is|are|equals|get|have)\s+(?=\S)")
+_CONDITION = regex(
     r"\b(?:if|when|unless|not?|and|or|all|any|every|that|which|there|otherwise|for|where|except|but|than|at)\b", re.I
 )
 

@@ -4,6 +4,7 @@ import re
 from functools import lru_cache
 
 from quorum.answers.parsing.lexer import FOREIGN_JOINERS, without_text_commands
+from quorum.answers.patterns import regex
 
 _NAMES = {"binary": 2, "ternary": 3, "octal": 8, "decimal": 10, "duodecimal": 12, "hexadecimal": 16, "hex": 16}
 _WORDS = {
@@ -19,7 +20,7 @@ _NUMERAL = (
     r"[\s$}\\)-]{1,4}(?:representation|number system|form|equivalent|notation|expansion|system|numeral|value"
     r"|sum|product|difference|quotient)s?"
 )
-_ASKED = re.compile(
+_ASKED = regex(
     rf"\b(?:as\san?\s(?=\S{{1,12}}(?:\s\S{{1,10}})?\s(?:number|integer|numeral|string|fraction))"
     r"|(?:in|to|into|using)\s"
     rf"|(?:its|the|an?)\s(?=(?:base\W{{1,4}})?\w{{1,12}}{_NUMERAL}\b(?!\s\$?\d))){_BASE}"
@@ -27,31 +28,31 @@ _ASKED = re.compile(
     re.IGNORECASE,
 )
 # The sentence that names the base must ask for the result in it, and not only describe what is given.
-_WANTS = re.compile(
+_WANTS = regex(
     r"\b(?:express|write|give|convert|change|enter|leave|state|rewrite|represent|answer|add|subtract|multiply|divide)\b"
     r"|\b(?:what|how|find|compute|calculate|evaluate|determine|express)",
     re.IGNORECASE,
 )
-_GIVEN = re.compile(r"\b(?:when|whose|that|which|if|such|is written|are written)\b", re.IGNORECASE)
+_GIVEN = regex(r"\b(?:when|whose|that|which|if|such|is written|are written)\b", re.IGNORECASE)
 _ASKING_REACH = 300  # characters
-_SENTENCE_END = re.compile(r"[.?!]\s")
-_COUNTS = re.compile(
+_SENTENCE_END = regex(r"[.?!]\s")
+_COUNTS = regex(
     r"\b(?:first|last|units|this)(?: \w+)? digits?\b|\bhow (?:many|far)\b|\blog(?:arithm)?\b"
     r"|\b(?:what is|find) the number of\b"
     r"|\b(?:sum|number) of (?:the |its )?(?:\w+ )?(?:digits|ones|zeros|zeroes|bits|[01]s)\b",
     re.IGNORECASE,
 )
-_DIGITS = re.compile(r"-?[0-9A-Fa-f]{1,200}(?:\.[0-9A-Fa-f]{1,200})?")
-_FRAME = re.compile(r"[\s$]|\\(?:text|mathrm|mathbf|mathtt|texttt|textbf)\s?\{([0-9A-Fa-f.]+)\}")
-_SUBSCRIPT = re.compile(
+_DIGITS = regex(r"-?[0-9A-Fa-f]{1,200}(?:\.[0-9A-Fa-f]{1,200})?")
+_FRAME = regex(r"[\s$]|\\(?:text|mathrm|mathbf|mathtt|texttt|textbf)\s?\{([0-9A-Fa-f.]+)\}")
+_SUBSCRIPT = regex(
     r"_\s?\{?\s?(?:\\(?:text|mathrm|rm|textrm|mbox)\s?\{?\s?)?(?:base\s)?\(?([a-z]{3,7})\)?\s?\}{0,2}\Z", re.I
 )
-_NAMED = re.compile(
+_NAMED = regex(
     rf"(?P<digits>-?[0-9A-Fa-f.]{{1,200}}),?\s?_?[({{]{{0,2}}(?:\\text\s?\{{)?\s?(?:in\s)?{_BASE}\s?[}})]{{0,2}}\Z",
     re.I,
 )
-_LOWER_CASE = re.compile(r"(?=[\d.]*[a-f])[0-9a-f.]{1,200}_\{?16\}?\Z")
-_PREFIX = re.compile(r"0(?P<letter>[bo])(?P<digits>[0-7]{1,200})\Z", re.I)
+_LOWER_CASE = regex(r"(?=[\d.]*[a-f])[0-9a-f.]{1,200}_\{?16\}?\Z")
+_PREFIX = regex(r"0(?P<letter>[bo])(?P<digits>[0-7]{1,200})\Z", re.I)
 
 
 @lru_cache(maxsize=4_096)
@@ -104,7 +105,7 @@ def _number(found: re.Match[str]) -> int:
     return int(base) if base.isdigit() else _WORDS[base]
 
 
-_REALS = re.compile(
+_REALS = regex(
     r"(?:(?:for )?(?:all|any|every) |(?:the )?set of (?:all )?|[a-z] (?:is|can be) (?:any|an?) |the )?"
     r"(?P<sign>positive |negative |non-?negative |non-?positive |non-?zero )?"
     r"(?:real(?: numbers?| values?|s)?|\\mathbb ?\{?R\}?)"
@@ -137,31 +138,31 @@ def in_symbols(cleaned: str) -> str:
 
 
 # Words that only English has, and words of languages with a decimal comma. Single letters may be variables.
-_ENGLISH = re.compile(
+_ENGLISH = regex(
     r"\b(?:the|and|are|has|have|with|she|they|there|this|that|each|from|costs?|you|many|which|therefore|answer)\b",
     re.IGNORECASE,
 )
-_COMMA_LANGUAGES = re.compile(
+_COMMA_LANGUAGES = regex(
     r"(?<!\\)\b(?:der|das|für|mit|hat|haben|wir|sie|kostet|"
     r"zahlt|insgesamt|euros?|donc|coûte|pour|avec|elle|des|quindi|della|cuesta|tiene|para|con|ist|sind|und|beträgt|antwort|ergebnis|le|les|est|et|une?|sont|réponse|el|los|es|una|respuesta"
     r"|resultado|il|è|sono|di|risposta|risultato|os|são|é|um|uma|resposta|de|het|een|zijn|antwoord|resultaat|jest|wynosi"
     r"|wynik|się|odpowiedź|är|och|er|og|svar|ja|vastaus|este|și|sunt|je|jsou|jawaban|adalah|yang|bir|ve|cevap|là|của)\b",
     re.IGNORECASE,
 )
-_COMMA_SCRIPTS = re.compile("[\u0400-\u052f\u0531-\u058f\u10a0-\u10ff]|[\u0370-\u03ff]{3}")
-_POINT_SCRIPTS = re.compile("[\u0590-\u05ff\u0900-\u0fff\u1100-\u11ff\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af]")
-_ACCENTED = re.compile("[\u00c0-\u00d6\u00d8-\u00f6\u00f8-\u024f\u1ea0-\u1ef9]")
+_COMMA_SCRIPTS = regex("[\u0400-\u052f\u0531-\u058f\u10a0-\u10ff]|[\u0370-\u03ff]{3}")
+_POINT_SCRIPTS = regex("[\u0590-\u05ff\u0900-\u0fff\u1100-\u11ff\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af]")
+_ACCENTED = regex("[\u00c0-\u00d6\u00d8-\u00f6\u00f8-\u024f\u1ea0-\u1ef9]")
 
-_SEPARATED = re.compile(r"\d[.,\u00a0\u202f ]\d")
-_COMMA = re.compile(r",(?<=\d,)\d\d?(?!\d)")  # in every match of _SURE, and much faster to search for
-_NUMBER = re.compile(r"(?<![\w.,])\d+(?:[.,]\d+|[\u00a0\u202f ]\d{3}(?!\d))*(?![\w]|[.,]\d)")
-_DECIMAL_COMMA = re.compile(r"\d,(?:\d{1,2}|\d{4,})(?![\d,])")
-_DECIMAL_POINT = re.compile(r"\d\.(?:\d{1,2}|\d{4,})(?![\d.,])|(?<!\d)0\.\d")
-_THOUSANDS = re.compile(r"(?!0)\d{1,3}(?:[.\u00a0\u202f ]\d{3})+(?:,\d+)?")
-_MANY_THOUSANDS = re.compile(r"(?<![\w.,])[1-9]\d{0,2}(?:\.\d{3}){2,}(?![\w.])")  # 1.234.567 in any language
-_PLAIN = re.compile(r"\d+,\d+")
+_SEPARATED = regex(r"\d[.,\u00a0\u202f ]\d")
+_COMMA = regex(r",(?<=\d,)\d\d?(?!\d)")  # in every match of _SURE, and much faster to search for
+_NUMBER = regex(r"(?<![\w.,])\d+(?:[.,]\d+|[\u00a0\u202f ]\d{3}(?!\d))*(?![\w]|[.,]\d)")
+_DECIMAL_COMMA = regex(r"\d,(?:\d{1,2}|\d{4,})(?![\d,])")
+_DECIMAL_POINT = regex(r"\d\.(?:\d{1,2}|\d{4,})(?![\d.,])|(?<!\d)0\.\d")
+_THOUSANDS = regex(r"(?!0)\d{1,3}(?:[.\u00a0\u202f ]\d{3})+(?:,\d+)?")
+_MANY_THOUSANDS = regex(r"(?<![\w.,])[1-9]\d{0,2}(?:\.\d{3}){2,}(?![\w.])")  # 1.234.567 in any language
+_PLAIN = regex(r"\d+,\d+")
 # Numbers with a decimal comma in any language: 1.250,50 and 12,5 cm
-_SURE = re.compile(
+_SURE = regex(
     r"(?<![\w.,])(?<!\d[\u00a0\u202f ])(?:[1-9]\d{0,2}(?:[.\u00a0\u202f ]\d{3})+,\d{1,2}(?![\d.,])"
     r"|\d+,\d{1,2}(?=\s?(?:[kcdm]?m[²³]?|k?g|[mc]?l|km/h|°C?|\\?%|€|euros?|EUR|zł|kr)(?!\w)))"
 )
@@ -181,7 +182,7 @@ def in_english_style(text: str) -> str:
     return _replaced(text) if writes_commas(text) else text
 
 
-_JOINER = re.compile(  # between two values
+_JOINER = regex(  # between two values
     rf"(?<=[\d$)}}])[ ，,]{{0,2}}({'|'.join(FOREIGN_JOINERS)}) ?(?=[-−]?[\d$\\]|[a-z](?:_?\d|[₀-₉])? ?=)"
 )
 

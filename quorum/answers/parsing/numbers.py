@@ -4,21 +4,22 @@ import re
 from typing import NamedTuple
 
 from quorum.answers.parsing.words import CURRENCY_CODES
+from quorum.answers.patterns import regex
 
 LONGEST_ANSWER = 2000  # characters; anything longer is a derivation or noise
 
 
-DOLLAR = re.compile(r"(?<!\\)\$")
+DOLLAR = regex(r"(?<!\\)\$")
 _CLOSER = {"\\(": "\\)", "\\[": "\\]", "$$": "$$"}
-_MACRO = re.compile(r"\\(?:text\w{0,8}|mbox|math[a-z]{2,4}|operatorname|begin|end)\s?\{[^{}]{0,200}\}|\\[A-Za-z]+")
-_WORD = re.compile(r"(?<![A-Za-z^_])[A-Z]?[a-z]{2,}(?![A-Za-z])")
-FUNCTION = re.compile(
+_MACRO = regex(r"\\(?:text\w{0,8}|mbox|math[a-z]{2,4}|operatorname|begin|end)\s?\{[^{}]{0,200}\}|\\[A-Za-z]+")
+_WORD = regex(r"(?<![A-Za-z^_])[A-Z]?[a-z]{2,}(?![A-Za-z])")
+FUNCTION = regex(
     r"(?:arc)?(?:sin|cos|tan|cot|sec|csc)h?|log|ln|lg|exp|sqrt|cbrt|pi|theta|inf(?:inity)?|max|min|gcd|lcm|mod"
     r"|abs|floor|ceil|binom|union|cup",
     re.IGNORECASE,
 )
 JOINERS = frozenset(("and", "or"))
-UNIT = re.compile(
+UNIT = regex(
     r"(?:[mckdn]?m|mi|in|ft|yd|inch(?:es)?|foot|feet|yards?|miles?|(?:milli|centi|kilo)?(?:met(?:er|re)|gram)s?|[mk]?g"
     r"|tons?|tonnes?|oz|ounces?|lbs?|pounds?|ml|l|lit(?:er|re)s?|gallons?|quarts?|pints?|cups?|s|secs?|seconds?|min"
     r"|minutes?|h|hrs?|hours?|days?|weeks?|months?|years?|decades?|century|centuries|degrees?|rad|radians?|celsius"
@@ -27,13 +28,13 @@ UNIT = re.compile(
     r"|thirds?|quarters?|fifths?|[ap]\.?m)",
     re.IGNORECASE,
 )
-_UNIT_SHAPE = re.compile(r"([A-Za-z][A-Za-z.]{0,15})(?:/[A-Za-z]{1,8})?(?:[²³]|\^[23])?")
-_PREPOSITION = re.compile(r"in [A-Za-z]")  # "5 in all" is not 5 inches
-_REST_OF_UNIT = re.compile(r" (?:squared|cubed|(?:an?|each|every) (?:hour|minute|second))\b")
-_PERCENT = re.compile(r"[ \t]{0,2}(?:\\?%|％|percent(?:age)?\b|pct\b)", re.IGNORECASE)
-_NOISE = re.compile(r"(?:[\s*_`>=:：\"'“”‘’«»]|\\[\"'])*")
-_STOP = re.compile(r"<\||</|<[a-z]{2}|\[/?INST\]|\*\*(?![\w({\\$-])|!(?=\s*\Z|\s+[A-Z]|\n)")
-_TOKEN = re.compile(
+_UNIT_SHAPE = regex(r"([A-Za-z][A-Za-z.]{0,15})(?:/[A-Za-z]{1,8})?(?:[²³]|\^[23])?")
+_PREPOSITION = regex(r"in [A-Za-z]")  # "5 in all" is not 5 inches
+_REST_OF_UNIT = regex(r" (?:squared|cubed|(?:an?|each|every) (?:hour|minute|second))\b")
+_PERCENT = regex(r"[ \t]{0,2}(?:\\?%|％|percent(?:age)?\b|pct\b)", re.IGNORECASE)
+_NOISE = regex(r"(?:[\s*_`>=:：\"'“”‘’«»]|\\[\"'])*")
+_STOP = regex(r"<\||</|<[a-z]{2}|\[/?INST\]|\*\*(?![\w({\\$-])|!(?=\s*\Z|\s+[A-Z]|\n)")
+_TOKEN = regex(
     r"(?P<delimiter>\\\(|\\\[|\$\$?)|(?P<command>\\[A-Za-z]+|\\[^A-Za-z])"
     r"|(?P<number>0[xX][0-9A-Fa-f]+(?![0-9A-Za-z])|\d[\d,]*(?:\.\d+)?|\.\d+)"
     r"|(?P<word>[A-Za-z]{2,})|(?P<letter>[A-Za-zα-ωΑ-Ωℝℤℚℕℂ](?![\u00c0-\u024f]))|(?P<space>[ \t\u00a0\u2009\u202f~]+)"
@@ -41,17 +42,17 @@ _TOKEN = re.compile(
     r"|(?P<operator>[-+*/^_=<>|−–×·÷±√∛∜≤≥≠≈≡∈∪∩∅:&£¥₹])|(?P<separator>[,;、，])"
 )
 _BOXES = frozenset(("\\boxed", "\\fbox", "\\framebox"))  # complete boxes are read elsewhere, so this one is cut off
-_ARTICLE = re.compile(
+_ARTICLE = regex(
     r"i\.\s?e\b|e\.\s?g\b|(?:a|I) [A-Za-z]{2}|A \d|A [A-Z][a-z]{2,} [a-z]"
     r"|A (?!because|since|as|which|and|is|by|from)[a-z]{2}"
 )
 # `(for 2 people)` and `(2 methods)`, but not `(2 sin x)`
-_PROSE_IN_BRACKETS = re.compile(
+_PROSE_IN_BRACKETS = regex(
     rf"[(\[][A-Za-z]{{2,}} |[(\[]\d[\d.,]*\s(?!(?:{FUNCTION.pattern})\b)(?:[^\W\d_]{{3}}|[^\x00-\u036f]{{2}})",
     re.IGNORECASE,
 )
-_CLAUSE = re.compile(r"[ \t](?:is|are|was|were|has|have|had|means|gives)\b")
-_NEXT_PART = re.compile(r",?[ \t]{1,3}(?:and[ \t]{1,3})?(?=\$?\d)")
+_CLAUSE = regex(r"[ \t](?:is|are|was|were|has|have|had|means|gives)\b")
+_NEXT_PART = regex(r",?[ \t]{1,3}(?:and[ \t]{1,3})?(?=\$?\d)")
 _MOST_PARTS = 8
 
 
@@ -193,7 +194,7 @@ _CURRENCY = r"[$€£¥₹]"
 _CODES = "|".join(sorted(code for code in CURRENCY_CODES if len(code) == 3))  # CHF2,000
 # Chinese, Japanese and Korean put no space between a word and a number.
 _LETTER = r"[^\W\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af]"
-_NUMBER = re.compile(
+_NUMBER = regex(
     rf"(?:(?<!{_LETTER})|(?<=\b(?:{_CODES})))(?<![.,\\^#/:])(?P<sign>[-−+](?=[\d.$]))?(?:\\?{_CURRENCY}\s?)?"
     r"(?P<core>\d{1,3}(?:,\d{3})+(?!\d)(?:\.\d+)?|\d{1,2000}(?:\.\d{1,2000})?|\.\d{1,2000}|[¼½¾⅐-⅞]|π(?!\w))(?!\d)"
     r"(?P<rest>/\d{1,2}/\d{4}(?!\d)|\s\d{1,6}/\d{1,6}(?!\d)|\s?/\s?\d{1,30}(?:\.\d{1,30})?(?![\d/])|:\d{1,6}(?!\d)(?:\s?[AaPp]\.?[Mm]\b)?|,\d{2}(?=\s?[$€£])"
@@ -202,32 +203,32 @@ _NUMBER = re.compile(
     r"\s(?:minutes?|seconds?|hours?|days?|weeks?|months?|inch(?:es)?|ounces?|cents?)\b"
     r"|!(?=\s?[=.,/*]|\s[a-z])|\s?[¼½¾⅐-⅞])?",
 )
-_NUMBER_START = re.compile(r"[-−+](?=[\d.$])|\\(?=[$€£¥₹])|[$€£¥₹]|\.(?=\d)|\d+|[¼½¾⅐-⅞π]")
-_ORDINAL = re.compile(r"st\b|nd\b|rd\b|th\b|[xyznkabc]\b(?![-/])|\*?\(")
+_NUMBER_START = regex(r"[-−+](?=[\d.$])|\\(?=[$€£¥₹])|[$€£¥₹]|\.(?=\d)|\d+|[¼½¾⅐-⅞π]")
+_ORDINAL = regex(r"st\b|nd\b|rd\b|th\b|[xyznkabc]\b(?![-/])|\*?\(")
 _LABELS = (
     *("step", "part", "case", "figure", "problem", "question", "equation", "section", "chapter", "method"),
     *("example", "no", "no.", "note"),
 )
 # Checking one character first is much faster than matching a pattern at every number.
 _ORDINAL_FIRST, _LABEL_LAST, _ITEM = frozenset("snrtxyzkabc*("), frozenset("ptemnrdoPTEMNRDO."), frozenset(".)")
-_LIST_NUMBER = re.compile(r"(?:^|\n)[ \t]{0,8}(?:[*#-]{1,4}[ \t])?\Z")
+_LIST_NUMBER = regex(r"(?:^|\n)[ \t]{0,8}(?:[*#-]{1,4}[ \t])?\Z")
 _BARE_LATEX = rf"(?:(?<!{_LETTER})(?<![.,])-?\d{{1,30}}\s?)?\\(?:[dt]?frac|sqrt|d?binom|pi\b|infty)"
-_MATHEMATICS = re.compile(
+_MATHEMATICS = regex(
     rf"\\\(|\\\[|(?<!\\)\$\$?|(?P<bare>{_BARE_LATEX})|\\begin\{{(?P<lines>align|equation|gather|aligned|eqnarray)\*?\}}"
 )
-_SIGN = re.compile(r"[\\\\$]")
-_NUMBER_BEFORE = re.compile(rf"(?<!{_LETTER})(?<![.,])-?\d{{1,30}}\s?\Z")
-_HOLDS_VALUE = re.compile(
+_SIGN = regex(r"[\\\\$]")
+_NUMBER_BEFORE = regex(rf"(?<!{_LETTER})(?<![.,])-?\d{{1,30}}\s?\Z")
+_HOLDS_VALUE = regex(
     r"\d|\\(?:infty|pi|frac|sqrt|begin|emptyset|varnothing|cup|in)\b|[<>=≤≥]|\\(?:leq?|geq?|lt|gt|neq?)\b|\\text"
 )
-_MINUS_BEFORE = re.compile(r"(?<![\w)])(?<![\d)]\s)[-−]")
-_LAST_EQUALS = re.compile(r".*(?<![<>!:=])=(?![=>])", re.DOTALL)
+_MINUS_BEFORE = regex(r"(?<![\w)])(?<![\d)]\s)[-−]")
+_LAST_EQUALS = regex(r".*(?<![<>!:=])=(?![=>])", re.DOTALL)
 _UNKNOWN = r"[A-Za-z](?:_\w|_\{\w{1,3}\})?\s*&?=[^=<>,]{1,60}?"
 _GAP = r"(?:[\s,;，&]|\\[ ,;\\]|\\q?quad|\\text\{\s?(?:and|or|或|和|且)\s?\}|\b(?:or|and)\b)"
-_SOLUTIONS = re.compile(  # x=2 or x=7
+_SOLUTIONS = regex(  # x=2 or x=7
     rf"\s*(?:\\begin\{{cases\}}\s*)?{_UNKNOWN}(?:(?![\s&]){_GAP}{{1,12}}+{_UNKNOWN}){{1,5}}[\s.,]*(?:\\end\{{cases\}}\s*)?"
 )
-_ENVIRONMENT = re.compile(r"\\(?:begin|end)\{(?:align|equation|gather|aligned|eqnarray)\*?\}")
+_ENVIRONMENT = regex(r"\\(?:begin|end)\{(?:align|equation|gather|aligned|eqnarray)\*?\}")
 _MAX_SOLUTIONS = 300  # characters
 _MOST_BARE = 2500  # maximum number of formulas without delimiters to read per text
 _LONGEST_BARE = (600, 120)  # maximum length of such a formula: for the first 500 in a text, and for the rest

@@ -4,6 +4,7 @@ import re
 from typing import NamedTuple
 
 from quorum.answers.parsing.names import without_name
+from quorum.answers.patterns import regex
 
 _SPACE = r"(?:\s|\\[ ,;:!]|\\q?quad|~){0,4}"
 _TEXT = r"(?:\\text\w{0,6}\s?\{\s?)?"
@@ -18,45 +19,45 @@ _ANY = (
     r"(?:(?:all|any|every|some|each|an?|arbitrary|real|positive|non-?negative|nonzero|integers?|constants?|numbers?)\s)"
     r"{0,4}"
 )
-_RELATION = re.compile(r"\\(?:geq?|leq?|ne|neq|gt|lt|geqslant|leqslant)(?![A-Za-z])|[<>]=?|!=|[≥≤≠]")
+_RELATION = regex(r"\\(?:geq?|leq?|ne|neq|gt|lt|geqslant|leqslant)(?![A-Za-z])|[<>]=?|!=|[≥≤≠]")
 _RELATIONS = {"ge": ">=", "≥": ">=", "le": "<=", "≤": "<=", "ne": "!=", "≠": "!=", "gt": ">", "lt": "<"}
 _LIMIT = rf"\s?(?:{_RELATION.pattern})[^,=]{{1,24}}"
-_STATED_NUMBER = re.compile(rf"\b([A-Za-z])\s?({_RELATION.pattern})\s?(-?\d{{1,9}}(?:\.\d{{1,9}})?)")
-_STATED_FIRST = re.compile(rf"(?<![\w.])(-?\d{{1,9}}(?:\.\d{{1,9}})?)\s?({_RELATION.pattern})\s?([A-Za-z])\b")
+_STATED_NUMBER = regex(rf"\b([A-Za-z])\s?({_RELATION.pattern})\s?(-?\d{{1,9}}(?:\.\d{{1,9}})?)")
+_STATED_FIRST = regex(rf"(?<![\w.])(-?\d{{1,9}}(?:\.\d{{1,9}})?)\s?({_RELATION.pattern})\s?([A-Za-z])\b")
 _TURNED = str.maketrans("<>", "><")
 _RELATION_TO_ZERO = {"positive": ">", "negative": "<", "nonnegative": ">=", "nonzero": "!="}
 _SIGN = "positive|negative|non-?negative|non-?zero"
-_STATED_SIGN = re.compile(
+_STATED_SIGN = regex(
     rf"\b(?P<sign>{_SIGN}) (?:real )?(?:numbers? |integers? )?\$?(?P<name>[a-z])\b"
     rf"|\b(?P<first_name>[a-z])\$? (?:is|be) (?:a )?(?P<later_sign>{_SIGN})\b"
 )
 _INDICES = ("n", "m", "k")
-_QUALIFIER = re.compile(
+_QUALIFIER = regex(
     rf"{_SPACE}(?P<comma>[,;(])?{_SPACE}{_TEXT}\s?(?P<word>{_FOR})?{_SPACE}{_ANY}\}}?{_SPACE}"
     rf"(?:{_NAME}{_SPACE}{_TEXT}(?:{_SET}|{_KIND}|(?P<limit>{_LIMIT}))?"
     r"|(?P<all>(?:all\s)?(?:real\s|positive\s|natural\s)?(?:integers?|reals?|numbers?|values?)(?:\s[A-Za-z])?|(?:all|any|every|each)\s\$?[A-Za-z]\$?))"
     rf"{_SPACE}[}}).]{{0,3}}{_SPACE}\Z",
     re.IGNORECASE,
 )
-_START = re.compile(r"\\text|[,;(]|\\forall|\b(?:for|where|with|given)\b")
-_SIGNS = re.compile(r"\\in\b|\\forall|\b(?:for|where|with|given|integers?|constants?|arbitrary|any real)\b")
-_BRACKETED = re.compile(r"[(,](?:\s|\\[ ,;]){0,3}[a-z]\s?(?:\\[gln]e|[<>])")  # n^2 (n \ge 1)
-_INEQUALITY = re.compile(r"[<>]|\\[lg](?:eq?|t)\b|\\in\b")
+_START = regex(r"\\text|[,;(]|\\forall|\b(?:for|where|with|given)\b")
+_SIGNS = regex(r"\\in\b|\\forall|\b(?:for|where|with|given|integers?|constants?|arbitrary|any real)\b")
+_BRACKETED = regex(r"[(,](?:\s|\\[ ,;]){0,3}[a-z]\s?(?:\\[gln]e|[<>])")  # n^2 (n \ge 1)
+_INEQUALITY = regex(r"[<>]|\\[lg](?:eq?|t)\b|\\in\b")
 _SUCH_THAT = r"\s*(?:\\(?:mid|middle\s*\||vert)|[|:])\s*"
-_FAMILY = re.compile(  # \{5k | k \in \mathbb{Z}\} and \{x | x = 5k, k \in \mathbb{Z}\}
+_FAMILY = regex(  # \{5k | k \in \mathbb{Z}\} and \{x | x = 5k, k \in \mathbb{Z}\}
     rf"(?:\\left)?\\\{{\s*(?:(?P<unknown>[a-z]|\\[a-z]+)(?:\s*\\in\s*\\mathbb\s*\{{?[RZ]\}}?)?"
     rf"{_SUCH_THAT}(?P=unknown)\s*=(?P<named>[^=,]+),"
     rf"|(?P<term>[^=,|:]+?){_SUCH_THAT})"
     r"(?P<range>(?:\\[ ,;]|\s)*[a-z]\s*\\in\s*(?:\\math[a-z]+\s*)?\{?Z\}?)\s*(?:\\right)?\\\}"
 )
 _DOMAINS = {
-    "N": re.compile(r"N\b(?!\s?\\in)|Z\}?\s?(?:[\^_]\{?\s?(?:[+>]|\\ge))|(?:positive|non-?negative)\sinteger"),
-    "Z": re.compile(r"Z\b|integer"),
-    "Q": re.compile(r"\\in.*Q\b"),
-    "R+": re.compile(r"R\}?\s?[\^_]\{?\s?[+>]|\bpositive\s(?:real|constant|number)"),
-    "R without 0": re.compile(r"\bnonzero\b"),
-    "R": re.compile(r"\\in.*R\b|\breals?\b"),
-    "C": re.compile(r"\\in.*C\b"),
+    "N": regex(r"N\b(?!\s?\\in)|Z\}?\s?(?:[\^_]\{?\s?(?:[+>]|\\ge))|(?:positive|non-?negative)\sinteger"),
+    "Z": regex(r"Z\b|integer"),
+    "Q": regex(r"\\in.*Q\b"),
+    "R+": regex(r"R\}?\s?[\^_]\{?\s?[+>]|\bpositive\s(?:real|constant|number)"),
+    "R without 0": regex(r"\bnonzero\b"),
+    "R": regex(r"\\in.*R\b|\breals?\b"),
+    "C": regex(r"\\in.*C\b"),
 }
 _MOST_STARTS = 12
 _LONGEST = 400  # characters

@@ -6,6 +6,7 @@ from decimal import Decimal
 from functools import lru_cache
 
 from quorum.answers.languages import LANGUAGES, Words, scale_words
+from quorum.answers.patterns import regex
 
 _SCALES = {"十": 10} | {word: scale for words in LANGUAGES.values() for word, scale in scale_words(words).items()}
 _DIGITS = {digit: value for value, digit in enumerate("零一二三四五六七八九")} | {"〇": 0, "两": 2, "兩": 2}
@@ -22,19 +23,19 @@ _SCALE = (
     rf"(?:{_any_scale(lambda words: not words.has_spaces)}))"
 )
 _NUMBER = r"(?:\d{1,3}(?:,\d{3}){1,4}|\d{1,15})(?:\.\d{1,9})?(?!\d)"
-_SCALED = re.compile(
+_SCALED = regex(
     rf"(?<![\d.,/^])(?:{_NUMBER}(?: ?{_SCALE}){{1,2}})(?: ?{_NUMBER}(?: ?{_SCALE}){{1,2}}){{0,4}}"
     r"(?:零?\d,?\d{0,3}(?!\d)| \d{3}(?!\d))?",
     re.IGNORECASE,
 )
-_LEADING = re.compile(rf"\b(?<!\d )({_any_scale(lambda words: words.scale_comes_first)}) ({_NUMBER})", re.IGNORECASE)
-_IN_TEXT = re.compile(rf"(?<=\d)(?:\s|\\[, ]){{0,3}}\\(?:text|mathrm)\{{ ?({_SCALE}[^{{}}]{{0,30}})\}}", re.IGNORECASE)
-_PART = re.compile(rf"{_NUMBER}|{_SCALE}", re.IGNORECASE)
-_SCALE_WORD = re.compile(rf"(?<![a-zа-я]){_SCALE}", re.IGNORECASE)
+_LEADING = regex(rf"\b(?<!\d )({_any_scale(lambda words: words.scale_comes_first)}) ({_NUMBER})", re.IGNORECASE)
+_IN_TEXT = regex(rf"(?<=\d)(?:\s|\\[, ]){{0,3}}\\(?:text|mathrm)\{{ ?({_SCALE}[^{{}}]{{0,30}})\}}", re.IGNORECASE)
+_PART = regex(rf"{_NUMBER}|{_SCALE}", re.IGNORECASE)
+_SCALE_WORD = regex(rf"(?<![a-zа-я]){_SCALE}", re.IGNORECASE)
 _STEMS = tuple(word for word in _SCALES if not any(other != word and other in word for other in _SCALES))
 _ASCII_STEMS = tuple(filter(str.isascii, _STEMS))
 # Only before a word that counts, since 三角形 is a triangle.
-_NUMERAL = re.compile(
+_NUMERAL = regex(
     r"(?!.*[一二三四五六七八九]{2})([一二三四五六七八九两兩十百千零][一二三四五六七八九两兩十百千万萬亿億零]{0,24}?)"
     r"((?:千?[米克]|[个個人元円只本枚天岁歳名件张条]|美元|小时|分钟|時間|ドル)?)(?:です)?"
 )

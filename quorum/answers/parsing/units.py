@@ -10,6 +10,7 @@ from quorum.answers.parsing.lexer import UNIT_LETTERS, Token, TokenReader
 from quorum.answers.parsing.nodes import Node
 from quorum.answers.parsing.numbers import UNIT
 from quorum.answers.parsing.words import CURRENCY_CODES, is_word
+from quorum.answers.patterns import regex
 from quorum.answers.policy import ParseError
 
 CURRENCIES = {"$": "dollar", "currency": "currency", "euro": "euro", "pounds": "pound", "yen": "yen", "rupee": "rupee"}
@@ -22,11 +23,11 @@ MEANINGFUL = frozenset(
     "right ago later before after over under out to from if not no remainder plus minus".split()
 )
 # The same in other scripts, where no space may separate it from a unit: 24人以上
-_BOUND = re.compile(
+_BOUND = regex(
     "以上|以下|以内|以外|未満|未满|超|多于|少于|이상|이하|미만|초과|больше|меньше|более|менее|más|أكثر|أقل|से अधिक|से कम"
 )
 # A number among the words, or a first word that changes the value: `5 \text{ or 7}`, `5 squared`
-_CHANGES_VALUE = re.compile(
+_CHANGES_VALUE = regex(
     r"(?<![\w^{-])(?<![\^{-] )\d"
     r"|^(?:squared|cubed|factorial|or|and|(?:hundred|thousand|[mb]illion|ten|third|fif)(?:th)?s)\b"
 )
@@ -135,21 +136,21 @@ _DAY = r"(?P<day>\d{1,2})(?:st|nd|rd|th)?"
 _YEAR = r"(?P<year>\d{4})"
 _WEEKDAY = r"(?:(?:mon|tues|wednes|thurs|fri|satur|sun)day,?\s+)?"
 _DATES = tuple(
-    re.compile(_WEEKDAY + pattern, re.IGNORECASE)
+    regex(_WEEKDAY + pattern, re.IGNORECASE)
     for pattern in (
         rf"{_MONTH}\s+{_DAY}(?:\s*,?\s*{_YEAR})?",
         rf"(?:the\s+)?{_DAY}\s+(?:of\s+)?{_MONTH}(?:\s*,?\s*{_YEAR})?",
         r"(?P<year>\d{4})[-/](?P<number>\d{1,2})[-/](?P<day>\d{1,2})",
     )
 )
-_IN_NUMBERS = re.compile(r"(\d\d?)([-/.])(\d\d?)\2([12]\d{3}|\d\d)")
-DATE = re.compile(  # in a text
+_IN_NUMBERS = regex(r"(\d\d?)([-/.])(\d\d?)\2([12]\d{3}|\d\d)")
+DATE = regex(  # in a text
     rf"(?<![\d/.-])(?:\d\d?(?:/\d\d?/|-\d\d?-|\.\d\d?\.)\d{{4}}|\d{{4}}-\d\d-\d\d)(?!\d)"
     rf"|\b{MONTH}\s\d{{1,2}}(?:st|nd|rd|th)?(?!\d)(?:,?\s\d{{4}})?"
     rf"|\b\d{{1,2}}(?:st|nd|rd|th)?\s{MONTH}(?:\s\d{{4}})?(?![A-Za-z])"
 )
-_TIME_OR_DAY = re.compile(r"\d{1,4}\s*[-/:a-zA-Z.]")
-_TIME = re.compile(r"(\d{1,2})(?::(\d{2}))?(?::(\d{2}))?\s*(a\.?m\.?|p\.?m\.?|noon|midnight)?", re.IGNORECASE)
+_TIME_OR_DAY = regex(r"\d{1,4}\s*[-/:a-zA-Z.]")
+_TIME = regex(r"(\d{1,2})(?::(\d{2}))?(?::(\d{2}))?\s*(a\.?m\.?|p\.?m\.?|noon|midnight)?", re.IGNORECASE)
 
 
 def moment_key(text: str) -> str | None:

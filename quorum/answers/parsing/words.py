@@ -4,9 +4,8 @@ r"""Decide once, from what stands around them, whether letters are a unit, a wor
 structure cannot: `2 m` is two metres and `2m` a product, unless the problem tells (see `asked.py`).
 """
 
-import re
-
 from quorum.answers.parsing.lexer import UNIT_LETTERS, Token
+from quorum.answers.patterns import regex
 
 # Nobody multiplies variables that spell these.
 _UNITS = frozenset(
@@ -24,12 +23,12 @@ _SYMBOL = "|".join(
     ("(?:mu|k|M|m|G) Omega", "mu [mgsLlFAVWJCHNKT]", "Omega", *sorted(_UNITS | _DOUBTFUL_UNITS), *sorted(UNIT_LETTERS))
 )
 _POWER = r"(?: \^ (?:\{ - \d \}|\{ \d \}|(?:- )?\d))?"
-_UNIT = re.compile(  # of tokens joined by spaces: `J/(kg K)`, `m s^{-1}`, but not the product `g h`
+_UNIT = regex(  # of tokens joined by spaces: `J/(kg K)`, `m s^{-1}`, but not the product `g h`
     rf"(?:{_SYMBOL}){_POWER}(?: [/*] (?:\( )?(?:{_SYMBOL}|[a-z]{{3,}}){_POWER}(?: \))?"
     rf"| (?:{_SYMBOL}) \^ (?:\{{ - \d \}}|- \d)| (?:{_SYMBOL}) \)"
     rf"| (?:ft|in|[ckm]m|yd|mi|[a-z]{{3,}}(?: [a-z]+)*){_POWER})*"
 )
-_QUOTIENT = re.compile(r"\w / \w\b")
+_QUOTIENT = regex(r"\w / \w\b")
 _RATES = ("m / s", "m / h", "g / L", "g / m", "N / m", "J / K", "J / s", "J / g", "W / m", "V / m", "L / s", "L / h")
 
 _SHORT_WORDS = frozenset(
