@@ -119,7 +119,7 @@ def _run(arguments: list[str]) -> int:
 def _fewer_collections(arguments: Sequence[str]) -> Iterator[None]:
     """A report keeps most objects that it makes, so searching them for garbage again and again is wasted time."""
     thresholds = gc.get_threshold()
-    if arguments and arguments[0] in ("report", "compare", "demo"):
+    if arguments and arguments[0] in ("report", "compare", "plan", "demo"):
         gc.set_threshold(100_000)
         atexit.register(gc.freeze)  # also at the end
     try:

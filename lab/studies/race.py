@@ -126,7 +126,7 @@ def _plans(problems: Sequence[GradedProblem], stops: Sequence[str]) -> list[Plan
 
 
 def _against(plan: Plan, vote: Plan) -> FloatArray:
-    return np.array([plan.accuracy - vote.accuracy, plan.price / vote.price, plan.wait])
+    return np.array([plan.accuracy - vote.accuracy, plan.effort / vote.effort, plan.wait])
 
 
 def _in_order(problems: Sequence[GradedProblem], vote: Plan) -> tuple[list[FloatArray], FloatArray]:
@@ -138,7 +138,7 @@ def _in_order(problems: Sequence[GradedProblem], vote: Plan) -> tuple[list[Float
     for one in replay(problems, rules, budget=vote.n, num_orders=NUM_ORDERS):
         slots = one.rule.num_slots(strategy=VOTE, budget=vote.n, scored=False)
         spent = games.in_order(one.used.ravel(), slots)
-        tokens, wait = counts.total(spent.tokens, spent.started) / vote.price, spent.wait.mean() / games.vote_waits[-1]
+        tokens, wait = counts.total(spent.tokens, spent.started) / vote.effort, spent.wait.mean() / games.vote_waits[-1]
         found.append(np.array([(one.correct - one.full_correct).mean(), tokens, wait]))
     return found[:-1], found[-1]
 

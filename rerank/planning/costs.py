@@ -3,7 +3,6 @@
 Shapes: P problems.
 """
 
-from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -125,11 +124,11 @@ def samples_to_score(
     """
     found = {k: np.zeros((len(sizes), len(problems))) for k in (None, *ks)}
     for p, problem in enumerate(problems):
-        for order in random_orders(problem, num_orders, seed):
-            for i, n in enumerate(sizes):
-                labels = (problem.labels[j] for j in order[:n].tolist())
-                counts = sorted(Counter(label for label in labels if label is not None).values(), reverse=True)
-                for k in found:
-                    smallest = counts[min(k, len(counts)) - 1] if k and counts else 0
-                    found[k][i, p] += sum(count for count in counts if count >= smallest) / num_orders
+        clusters = sorted(set(problem.labels) - {None}, key=str)
+        joins_NC = np.array([[label == cluster for cluster in clusters] for label in problem.labels], dtype=np.int64)
+        for order in random_orders(problem, num_orders, seed) if clusters else ():
+            counts_SC = np.sort(joins_NC[order].cumsum(axis=0)[np.asarray(sizes) - 1], axis=1)
+            for k, found_SP in found.items():
+                smallest_S1 = counts_SC[:, -min(k or len(clusters), len(clusters)), None]
+                found_SP[:, p] += (counts_SC * (counts_SC >= smallest_S1)).sum(axis=1) / num_orders
     return found

@@ -90,7 +90,7 @@ def plan_markdown(document: PlanDocument, *, everything: bool = False) -> str:
 def plan_blocks(document: PlanDocument, *, everything: bool = False) -> list[Block]:
     """The recommended plan, the best plans by cost (or all plans), and how much data comparisons need."""
     best = dict.fromkeys(filter(None, (*document.frontier, document.chosen, full_vote(document.plans))))
-    shown = sorted(document.plans if everything else best, key=lambda plan: plan.price)
+    shown = sorted(document.plans if everything else best, key=lambda plan: plan.effort)
     wait = " `wait` is the time until the answer, as a multiple of the full vote's." * (shown[0].wait is not None)
     return [
         document.reading.lines() if document.reading else [],
@@ -113,20 +113,20 @@ def plan_svg(document: PlanDocument) -> str:
     """Accuracy against cost: a line for each strategy, with its largest K, and the best plans with their intervals."""
     best = document.frontier
     scale = 1000 if best[0].cost is not None else 1
-    best_points = [(scale * plan.price, plan.accuracy) for plan in best]
+    best_points = [(scale * plan.effort, plan.accuracy) for plan in best]
     lines = [Line("best plans", best_points, GREY, is_dashed=True, band=[(plan.low, plan.high) for plan in best])]
-    fixed = sorted((plan for plan in document.plans if plan.is_fixed), key=lambda plan: plan.price)
-    if reranked := [(scale * plan.price, plan.accuracy) for plan in fixed if plan.uses_reranker]:
+    fixed = sorted((plan for plan in document.plans if plan.is_fixed), key=lambda plan: plan.effort)
+    if reranked := [(scale * plan.effort, plan.accuracy) for plan in fixed if plan.uses_reranker]:
         lines.append(Line(stem(RERANKER), reranked, colour(RERANKER)))
     if races := frontier([plan for plan in document.plans if plan.is_race]):
-        lines.append(Line("best races", [(scale * plan.price, plan.accuracy) for plan in races], RACE_COLOUR))
+        lines.append(Line("best races", [(scale * plan.effort, plan.accuracy) for plan in races], RACE_COLOUR))
     if ruled := frontier([plan for plan in document.plans if plan.stop is None and not plan.is_fixed]):
-        by_rule = [(scale * plan.price, plan.accuracy) for plan in ruled]
+        by_rule = [(scale * plan.effort, plan.accuracy) for plan in ruled]
         lines.append(Line("best scoring rules", by_rule, colour(WEIGHTED_VOTE), is_dashed=True))
     fixed = [plan for plan in fixed if not plan.uses_reranker]
     for strategy in dict.fromkeys(plan.strategy for plan in fixed):
         k = max((plan.k for plan in fixed if plan.strategy == strategy and plan.k is not None), default=None)
-        points = [(scale * plan.price, plan.accuracy) for plan in fixed if (plan.strategy, plan.k) == (strategy, k)]
+        points = [(scale * plan.effort, plan.accuracy) for plan in fixed if (plan.strategy, plan.k) == (strategy, k)]
         lines.append(Line(stem(strategy, k), points, colour(strategy)))
     prices = [x for line in lines for x, _ in line.points]
     if document.target is not None:
@@ -262,4 +262,4 @@ def _price(plan: Plan) -> str:
     if plan.seconds is not None:
         return f"{plan.seconds:.3g} seconds per problem"
     unit = "samples drawn and scored" if plan.tokens is None else "tokens"
-    return f"{plan.price:,.{int(plan.tokens is None)}f} {unit} per problem"
+    return f"{plan.effort:,.{int(plan.tokens is None)}f} {unit} per problem"

@@ -70,7 +70,7 @@ class Picker:
     def __init__(self, plans: Sequence[Plan], goal: Goal) -> None:
         self._goal, self._vote = goal, full_vote(plans)
         fitting = (plan for plan in plans if self._is_allowed(plan))
-        self._plans = sorted(fitting, key=lambda plan: (plan.price, -plan.accuracy))
+        self._plans = sorted(fitting, key=lambda plan: (plan.effort, -plan.accuracy))
         self._values_PM = np.array([plan.values for plan in self._plans]).reshape(-1, len(self._vote.values)).T
 
     def pick(self, among_P: slice | BoolArray = slice(None)) -> Plan | None:
@@ -112,7 +112,7 @@ class Picker:
             difference=found.difference,
             low=found.low,
             high=found.high,
-            price=float(np.mean([plan.price for plan in picks])) / vote.price if vote.price else 1.0,
+            price=float(np.mean([plan.effort for plan in picks])) / vote.effort if vote.effort else 1.0,
             wait=None if vote.wait is None else float(np.mean([plan.wait or 0.0 for plan in picks])),
         )
 

@@ -87,7 +87,7 @@ class Plan:
         return float(self.values.mean())
 
     @property
-    def price(self) -> float:
+    def effort(self) -> float:
         """The value that plans are compared by: cost, else seconds, else tokens, else samples drawn and scored."""
         if self.cost is not None:
             return self.cost
@@ -142,7 +142,7 @@ def frontier(plans: Sequence[Plan]) -> list[Plan]:
     Accuracies are compared as they are printed, in percent with one decimal.
     """
     best: list[Plan] = []
-    for plan in sorted(plans, key=lambda plan: (plan.price, -plan.accuracy)):
+    for plan in sorted(plans, key=lambda plan: (plan.effort, -plan.accuracy)):
         if not best or round(100 * plan.accuracy, 1) > round(100 * best[-1].accuracy, 1):
             best.append(plan)
     return best

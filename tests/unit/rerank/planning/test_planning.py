@@ -143,7 +143,7 @@ def test_without_texts_and_counts_plans_are_compared_by_samples() -> None:
     problems = [without_texts(one) for one in some_problems(40, scored=True)]
     plans = make_plans(problems, rates=Rates(price=1.0, speed=10.0), stops=[], ks=[2], top_ns=[2])
     named = by_name(plans)
-    assert (named["Maj1@4"].price, named["W.RR@4"].price) == (4, 8)
+    assert (named["Maj1@4"].effort, named["W.RR@4"].effort) == (4, 8)
     assert {(plan.tokens, plan.seconds, plan.cost) for plan in plans} == {(None, None, None)}
     assert len(frontier(plans)) > 1
     document = PlanDocument(tuple(plans), (), 120, 0.5, 0.95, 120, ())
@@ -159,12 +159,12 @@ def test_clusters_that_tie_with_the_last_are_scored() -> None:
 def test_the_cheapest_plan_for_a_target_reaches_it_with_its_lower_bound() -> None:
     plans = make_plans(some_problems(40), stops=[])
     best = frontier(plans)
-    assert [p.price for p in best] == sorted(p.price for p in best)
+    assert [p.effort for p in best] == sorted(p.effort for p in best)
     assert [p.accuracy for p in best] == sorted(p.accuracy for p in best)
     chosen = cheapest(plans, 0.5)
     assert chosen is not None
     assert chosen.lower >= 0.5
-    assert all(plan.price >= chosen.price for plan in plans if plan.lower >= 0.5)
+    assert all(plan.effort >= chosen.effort for plan in plans if plan.lower >= 0.5)
     assert cheapest(plans, 0.95) is None
     vote = by_name(plans)["Maj1@6"]
     assert problems_to_confirm(vote, 0.95) is None
