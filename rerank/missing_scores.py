@@ -2,7 +2,7 @@
 
 - It counts as the mean of the scores that take part, which is neutral on every evaluator's scale.
 - A mean is never the best score. So where a strategy compares single scores, the majority vote chooses if most samples
-  of the most frequent answer have none.
+  of the most frequent answer have none, or if all others have the same.
 """
 
 import math
@@ -38,6 +38,11 @@ def is_majority_unscored(clusters: Sequence[Cluster]) -> bool:
     """Whether most samples of the largest cluster have no score; of each, if several are equally large."""
     largest = max(map(len, clusters), default=0)
     return all(2 * len(cluster.scores) < largest for cluster in clusters if len(cluster) == largest)
+
+
+def would_all_tie(clusters: Sequence[Cluster]) -> bool:
+    """Whether scores are missing and all others are equal, so that their mean would tie with the best."""
+    return num_missing(clusters) > 0 and len({score for cluster in clusters for score in cluster.scores}) == 1
 
 
 def _mean(scores: Sequence[float]) -> float:

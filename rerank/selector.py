@@ -119,10 +119,6 @@ class Selector(ABC):
         """Whether scores wait until the sampling has ended, because a scoring rule picks the solutions."""
         return False
 
-    def for_problem(self, problem: str) -> "Selector":
-        """The selector that chooses for a question."""
-        return self
-
     def to_score(self, samples: CandidateSet) -> Sequence[Candidate]:
         """The candidates that an evaluator should score first."""
         return [c for c in samples.candidates if c.answer is not None] if self.needs.scores else ()

@@ -32,7 +32,7 @@ from quorum.reranking.defaults import DEFAULT_K as DEFAULT_K
 from quorum.reranking.defaults import DEFAULT_KS as DEFAULT_KS
 from quorum.reranking.defaults import DEFAULT_TOP_N as DEFAULT_TOP_N
 from quorum.reranking.defaults import DEFAULT_TOP_NS as DEFAULT_TOP_NS
-from quorum.reranking.missing_scores import is_majority_unscored, num_missing, with_neutral_scores
+from quorum.reranking.missing_scores import is_majority_unscored, num_missing, with_neutral_scores, would_all_tie
 from quorum.types import Candidate
 
 Weight = Callable[[float], float]
@@ -193,7 +193,7 @@ def eligible(strategy: Strategy, clusters: Sequence[Cluster], k: int) -> Sequenc
 
 def leaves_to_vote(strategy: Strategy, clusters: Sequence[Cluster]) -> bool:
     """Whether too many scores are missing for a strategy, so that the majority vote chooses."""
-    return strategy.compares_single_scores and is_majority_unscored(clusters)
+    return strategy.compares_single_scores and (is_majority_unscored(clusters) or would_all_tie(clusters))
 
 
 def _key(strategy: Strategy, cluster: Cluster) -> tuple[float, float]:

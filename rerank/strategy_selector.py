@@ -22,7 +22,7 @@ from quorum.types import Candidate
 
 SOFTMAX = "The scores are not probabilities, so a softmax within each problem turns them into weights."
 NEUTRAL = "Some samples have no score, so each of them counts with the mean score."
-TOO_FEW_SCORES = "Most samples with the most frequent answer have no score, so the majority vote chose."
+TOO_FEW_SCORES = "Some samples have no score, and the other scores cannot decide, so the majority vote chose."
 
 
 @dataclass(frozen=True, slots=True)

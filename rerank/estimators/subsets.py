@@ -116,7 +116,9 @@ class NeutralSubsets(Subsets):
         mean_R1 = known_RS.sum(axis=1, keepdims=True) / is_known_RS.sum(axis=1, keepdims=True).clip(min=1)
         mean_R1 = np.where(subsets.is_softmax, mean_R1, mean_R1.round(SUM_DECIMALS))
         lowest_R1 = np.where(is_known_RS, subsets.scores, 1.0).min(axis=1, keepdims=True)
-        self._mean_R1 = mean_R1.clip(lowest_R1, known_RS.max(axis=1, keepdims=True))
+        highest_R1 = known_RS.max(axis=1, keepdims=True)
+        self.would_all_tie: BoolArray = (self._is_filled_RS & (lowest_R1 == highest_R1)).any(axis=1)
+        self._mean_R1 = mean_R1.clip(lowest_R1, highest_R1)
         self.scores = np.where(self._is_filled_RS, self._mean_R1, subsets.scores)
         ranks_RS = np.unique(self.scores, return_inverse=True)[1].astype(np.int64).reshape(self.scores.shape) + 1
         self.ranks = np.where(np.isnan(self.scores), 0, ranks_RS)
@@ -284,7 +286,8 @@ def _without_gaps(measure: Measure, keys: ClusterKeys, subsets: Subsets) -> tupl
     """The subsets as `missing_scores.py` completes them for a strategy, and those in which the vote chooses; (R,)."""
     strategy = STRATEGIES[measure.name]
     neutral = NeutralSubsets(subsets, keys.takes_part(measure.k if strategy.among == "largest" else None))
-    return neutral, ~neutral.has_scores | (keys.is_majority_unscored & strategy.compares_single_scores)
+    cannot_decide_R = (keys.is_majority_unscored | neutral.would_all_tie) & strategy.compares_single_scores
+    return neutral, ~neutral.has_scores | cannot_decide_R
 
 
 def _outcomes(name: str, ks: IntArray, keys: ClusterKeys, subsets: Subsets) -> npt.NDArray[np.generic]:

@@ -229,8 +229,8 @@ class _Planner:
     def _weights(self) -> Iterator[tuple[str, bool, Sequence[FloatArray] | None]]:
         """Each strategy that a race works with, whether a reranker gives the scores, and the weights of the votes."""
         for name in self._summing_strategies():
-            vote = STRATEGIES[name].vote
-            yield name, False, [np.array([vote(c.score) for c in problem.candidates]) for problem in self._problems]
+            weigh = STRATEGIES[name].weigh
+            yield name, False, [np.array([weigh(c.score) for c in problem.candidates]) for problem in self._problems]
         if self._reranker is not None:
             yield WEIGHTED_VOTE, True, self._reranker.solution_scores
 

@@ -45,6 +45,13 @@ def test_a_missing_score_is_no_high_one_either(strategy, scale):
     assert quorum.rerank(texts, scores=[*scores, None, None], strategy=strategy, top_n=3).answer == "5"
 
 
+@pytest.mark.parametrize("strategy", SCORED)
+def test_nor_does_it_win_a_tie_with_equal_scores(strategy):
+    texts, scores = ["#### 31"] * 3 + ["#### 10"], [1.0, 1.0, 1.0, None]
+    chosen = (quorum.rerank(texts, scores=scores, problem=f"{i}?", strategy=strategy, top_n=1) for i in range(20))
+    assert {each.answer for each in chosen} == {"31"}
+
+
 @pytest.mark.parametrize(
     ("strategy", "scoring"), [*((name, rule) for name in SCORED for rule in ("all", "exact")), ("w.rr", "lazy")]
 )

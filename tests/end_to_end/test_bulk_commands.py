@@ -116,7 +116,7 @@ def test_rerank_of_many_rows(
     assert (tmp_path / "large.jsonl").read_bytes() == (tmp_path / "small.jsonl").read_bytes()
     assert main(["rerank", str(path), "--limit", "30", "--workers", "1"]) == 0
     assert capsys.readouterr().out.splitlines() == (tmp_path / "small.jsonl").read_text().splitlines()[:30]
-    assert {file.name for file in tmp_path.iterdir()} == {"rows.jsonl", "small.jsonl", "large.jsonl"}
+    assert {file.name for file in tmp_path.glob("[!.]*")} == {"rows.jsonl", "small.jsonl", "large.jsonl"}
 
 
 def test_rows_that_json_cannot_hold_are_skipped_in_files_of_any_size(

@@ -138,7 +138,7 @@ def test_file_and_stdout_have_the_same_bytes(tmp_path: Path, capsys: pytest.Capt
     for _ in range(2):
         assert main(["rerank", str(rows), "-o", str(output)]) == 0
         assert output.read_text() == printed
-    assert [path.name for path in output.parent.iterdir()] == ["out.jsonl"]
+    assert {path.name for path in output.parent.iterdir()} == {"out.jsonl", ".out.jsonl.quorum"}
 
 
 def test_a_table_for_a_spreadsheet(tmp_path: Path) -> None:

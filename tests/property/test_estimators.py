@@ -15,7 +15,7 @@ from quorum.reranking.estimators.exact import build_ballots, maj1_curve, rr_all_
 from quorum.reranking.estimators.monte_carlo import mean_outcomes
 from quorum.reranking.estimators.subsets import Measure
 from quorum.reranking.grading.grade import GradedProblem
-from quorum.reranking.strategies import STRATEGIES, leaves_to_vote, select
+from quorum.reranking.strategies import STRATEGIES, eligible, leaves_to_vote, select
 from quorum.types import Candidate, Problem
 from tests.own_strategies import SQUARE, SUM_OF_BEST, registered
 
@@ -159,8 +159,9 @@ def outcome(problem: GradedProblem, order: Sequence[int], metric: Measure) -> fl
     candidates = [problem.candidates[i] for i in order]
     candidates = [Candidate(place, c.answer, c.score) for place, c in enumerate(candidates)]
     strategy = STRATEGIES[metric.name]
+    clusters = eligible(strategy, build_clusters(candidates, labels), metric.k or 1)
     selection = select(metric.name, candidates, labels, k=metric.k or 1, top_n=metric.k or 1)
-    if problem.has_scores and (selection is None or leaves_to_vote(strategy, build_clusters(candidates, labels))):
+    if problem.has_scores and (selection is None or leaves_to_vote(strategy, clusters)):
         return share_in_largest(labels, problem.correct, 1)  # the vote chooses, and splits its ties
     return float(selection is not None and selection.answer == "a")
 
