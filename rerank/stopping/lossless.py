@@ -191,10 +191,12 @@ def is_decided(tally: Tally, strategy: Strategy, *, remaining: int, k: int, top_
 
 
 def _may_lose_vote(tally: Tally, leader: int, remaining: int) -> bool:
-    """Whether a rival may become the largest cluster with most scores missing; see `missing_scores.py`."""
+    """Whether missing scores may leave the choice to a vote that a rival wins; see `missing_scores.py`."""
     votes = tally.standings[leader].votes
+    may_all_tie = len({score for standing in tally.standings.values() for score, _ in standing.scored}) == 1
     return any(
-        rival.votes + remaining >= max(votes, 2 * len(rival.scored) + 1) for rival in tally.rivals(leader, remaining)
+        rival.votes + remaining >= (votes if may_all_tie else max(votes, 2 * len(rival.scored) + 1))
+        for rival in tally.rivals(leader, remaining)
     )
 
 
