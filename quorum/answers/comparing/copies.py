@@ -104,9 +104,11 @@ def is_uncalculated(answer: str, problem: str, expected: str) -> bool:
     """Whether an answer is a calculation or an unsolved equation, although a plain number is expected.
 
     A fraction is a result, unless it stands for a whole number. So are `3 million`, scientific notation, an irrational
-    number for its rounded value, and the calculation that a puzzle asks for.
+    number for its rounded value, a formula that is offered as a choice, and a puzzle's calculation.
     """
     if _DECIMAL.fullmatch(answer) or not _RATIONAL.fullmatch(key := key_of(answer)) or graded_puzzle(problem, expected):
+        return False
+    if _lists_choices(problem[-_MAX_PROBLEM:]) and key in _formulas(problem[-_MAX_PROBLEM:]):
         return False
     own, wanted = _result(syntax_tree(answer), key), _result(syntax_tree(expected), key_of(expected))
     if own is None or wanted is None or not _is_number(wanted) or _is_number(own):

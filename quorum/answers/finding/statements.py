@@ -109,7 +109,7 @@ _FILLER = regex(
 # A block of Python that is more than a value
 _PROGRAM = regex(r"[\s:：*_]{0,12}```py\w{0,5}[ \t\r]{0,8}\n(?:print\(|[^\n]*+\n(?!\s{0,8}```))")
 _ITEM_MARK = regex(
-    r"[ \t\r:：*_]{0,12}(?:\n\s{0,12}(?:[-–•+]|1[.)](?!(?s:.*)\n\s{0,8}2[.)]\s))[ \t]+(?=\S)"
+    r"[ \t\r:：*_]{0,12}(?:\n\s{0,12}(?:[-–•+]|1[.)](?!(?s:.*)\n\s{0,8}2[.)]\s))[ \t]+(?=\S)(?!The\b)"
     r"|[-–•][ \t]+(?=\*\*|(?i:yes|no|true|false)\b)|•)"
 )
 _BULLETS = regex(r"(?s:.)??[ \t\r:：*_]{0,12}((?:\n\s{0,12}[-–•*][ \t][^\n]{1,200}){2,20})")

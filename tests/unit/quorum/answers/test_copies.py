@@ -41,7 +41,8 @@ def test_only_finished_answers_are_right(problem, finished, copies):
     texts, expected = [rf"\boxed{{{answer}}}" for answer in (*finished, *copies)], finished[0]
     grades = [True] * len(finished) + [False] * len(copies)
     assert [quorum.grade(text, expected=expected, problem=problem) for text in texts] == grades
-    assert [rewards.compute_score("", text, expected, {"question": problem}) for text in texts] == grades
+    paid = [True, False] if "10 coins" in problem else grades  # a reward needs 1024, and not 2^{10}
+    assert [rewards.compute_score("", text, expected, {"question": problem}) for text in texts] == paid
     rows = [Row(id="p", sample=i, problem=problem, expected_answer=expected, generation=t) for i, t in enumerate(texts)]
     assert list(grade_rows(rows, workers=1).problems[0].is_right) == grades
 

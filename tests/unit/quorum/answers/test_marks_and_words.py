@@ -44,6 +44,7 @@ def test_marks_and_words_are_read(text: str, right: str, wrong: str) -> None:
         ("Final Answer:\n**-48**", "-48"),
         ("Final Answer:\n$- 48$", "-48"),
         ("Final Answer:\n\\[\n- 48\n\\]", "-48"),
+        ("So the answer is:\n- The amount is 74 dollars. (74)", "74"),
         ("Final Answer:\n1.5", "1.5"),
         ("Final Answer:\n1.\n", "1"),
         ("Final Answer: x < 48", "x < 48"),
