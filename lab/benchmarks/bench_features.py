@@ -315,7 +315,7 @@ def _written(folder: Path, problems: list[Problem], model_url: str) -> Input:
     rows = [row for problem in problems for row in problem]
     unknown = [
         {
-            "task": {"statement": problem[0]["problem"], "truth": problem[0]["expected_answer"]},
+            "task": {"question": problem[0]["problem"], "ground_truth": problem[0]["expected_answer"]},
             "tries": [{"reply": row["generation"]} for row in problem],
         }
         for problem in problems

@@ -2,6 +2,8 @@
 
 const TAIL = 600; // characters of a running sample that are kept
 
+const clusterNumbers = (clusters) => new Map(clusters.flatMap(({ samples }, i) => samples.map((sample) => [sample, i])));
+
 export class Run {
   constructor(question, settings) {
     this.question = question;
@@ -78,6 +80,17 @@ export class Run {
     this.hasScores = true;
   }
 
+  // The final clusters may differ from the streamed ones: a bare 5 joins the most frequent of 5 m and 5 km.
+  regroup(clusters) {
+    const isSplit = ({ samples }) => new Set(samples.map((sample) => this.candidates.get(sample)?.cluster)).size > 1;
+    if (!clusters.some(isSplit)) return;
+    const { numFailed } = this;
+    const numbers = clusterNumbers(clusters);
+    this.arrived = [...this.candidates.values()].map((one) => ({ ...one, cluster: numbers.get(one.sample) ?? null }));
+    this.showRound(this.round);
+    this.numFailed = numFailed;
+  }
+
   stop(error) {
     if (error.name !== "AbortError") this.failure = error;
     this.phase = this.failure ? "failed" : "cancelled";
@@ -90,6 +103,7 @@ export class Run {
       this.arrived = this.arrived.map((one) => ({ ...one, ...this.candidates.get(one.sample), answer: null, cluster: null }));
       this.showRound(this.round);
     }
+    this.regroup(result.clusters);
     this.result = result;
     this.phase = "done";
     // A reranker estimates the probability of every answer. Those of the first version put it in place of the scores.
@@ -152,7 +166,7 @@ export class Run {
 // A solve from the history.
 export function stored(solve) {
   const run = new Run(solve.question, solve.settings);
-  const clusters = new Map(solve.result.clusters.flatMap(({ samples }, i) => samples.map((sample) => [sample, i])));
+  const clusters = clusterNumbers(solve.result.clusters);
   run.round = solve.candidates[0]?.round ?? 0;
   for (const candidate of solve.candidates) run.add({ ...candidate, cluster: clusters.get(candidate.sample) ?? null });
   for (const candidate of solve.candidates) run.score(candidate);

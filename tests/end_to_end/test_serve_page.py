@@ -210,6 +210,14 @@ def test_groups_samples_as_they_arrive(written: Written, visiting: Open) -> None
     expect(visit.page.locator(".cluster").first.locator(".solution")).to_have_count(3)
 
 
+def test_a_number_without_a_unit_ends_in_the_row_that_it_votes_for(written: Written, visiting: Open) -> None:
+    written.write([rf"\boxed{{5{unit}}}" for unit in (r"\text{ km}", "", r"\text{ m}", r"\text{ m}")])
+    visit = visiting(written.url)
+    visit.ask("How far?", n=4)
+    visit.done()
+    assert [number(text) for text in visit.page.locator(".cluster .numbers").all_inner_texts()] == [3, 1]
+
+
 def test_bars_share_one_scale(written: Written, visiting: Open) -> None:
     written.write(HALVES)
     visit = visiting(written.url)
