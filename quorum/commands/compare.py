@@ -6,7 +6,6 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from quorum.commands.files import check_file, check_folder, check_outputs
 from quorum.commands.options import (
     add_estimate_arguments,
     add_grade_arguments,
@@ -15,9 +14,8 @@ from quorum.commands.options import (
     sample_options,
 )
 from quorum.errors import InputError, NeedsOption, RowError
-from quorum.reranking.display.names import RECALCULATED, metric_names
+from quorum.reranking.defaults import DEFAULT_K, DEFAULT_TOP_N
 from quorum.reranking.report.file_names import COMPARISON_NAMES, PAGE_OF_TWO, is_page
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N
 
 _FOR_ONE_LAYOUT = frozenset(("--field", "--records", "--score-transform"))
 
@@ -36,12 +34,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="PATH",
         help="folder for a paper's figure and table, or an .html page that shows two runs side by side",
     )
-    names = ", ".join(name for name in metric_names() if name != RECALCULATED)
     parser.add_argument(
         "--strategy",
         nargs="+",
         metavar="NAME",
-        help=f"metrics to compare: {names} (default: all for two runs, the main ones for more)",
+        help="metrics to compare: strategies such as maj1, rr.all, w.rr and w.rr.majk, or pass, majk, reranker and "
+        "reranker.cv (default: all for two runs, the main ones for more)",
     )
     parser.add_argument("--n", type=positive, help="samples per problem (default: the most that all runs have)")
     add_estimate_arguments(parser, ks=[DEFAULT_K], top_ns=[DEFAULT_TOP_N])
@@ -53,6 +51,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> int:
     from quorum.api.reports import compare
+    from quorum.commands.files import check_file, check_folder, check_outputs
     from quorum.reranking.report.folder import to_json
 
     paths = [args.a, args.b, *args.more]

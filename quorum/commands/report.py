@@ -14,7 +14,7 @@ from quorum.commands.options import (
     positive,
     sample_options,
 )
-from quorum.reranking.strategies import DEFAULT_KS, DEFAULT_TOP_NS
+from quorum.reranking.defaults import DEFAULT_KS, DEFAULT_TOP_NS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
