@@ -102,7 +102,7 @@ class OnlineVote:
         scores = scorer.score_deciding(list(groups.values()))
         for label, group in groups.items():
             late = {c.sample: scores[c.sample] for c in group if c.sample in scores and c.sample not in self.scores}
-            race.add_weight(label, sum(map(self.monitor.strategy.vote, late.values())))
+            race.add_weight(label, sum(self.monitor.weight(label, score) for score in late.values()))
             yield from self._keep(late)
 
     def _keep(self, scores: Mapping[int, float | None]) -> Iterator[Event]:

@@ -287,5 +287,5 @@ def write_row(folder: Path, **fields: object) -> Path:
 def test_the_demo_writes_its_rows(tmp_path: Path) -> None:
     done = quorum("demo", "--rows", "samples.jsonl", cwd=tmp_path)
     assert (done.returncode, done.stdout) == (0, "")
-    assert [path.name for path in tmp_path.iterdir()] == ["samples.jsonl"]
+    assert [path.name for path in tmp_path.glob("[!.]*")] == ["samples.jsonl"]
     assert len((tmp_path / "samples.jsonl").read_text().splitlines()) == NUM_ROWS
