@@ -3,7 +3,7 @@
 import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 import openvino as ov
@@ -17,8 +17,8 @@ from quorum.models.openvino.replies import THOUGHT_ENDS, THOUGHT_STARTS
 
 TRIAL_FOLDER = "trial"  # within the model's, for `trial_graph`
 JSON_SPACE = r"[ \n]{0,20}"
-Constraint = genai.StructuredOutputConfig
-Grammar = Constraint.EBNF | Constraint.Regex
+Constraint: TypeAlias = genai.StructuredOutputConfig
+Grammar: TypeAlias = genai.StructuredOutputConfig.EBNF | genai.StructuredOutputConfig.Regex
 
 
 def json_pattern(schema: Mapping[str, Any]) -> str:
