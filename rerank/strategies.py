@@ -32,6 +32,7 @@ from quorum.reranking.defaults import DEFAULT_K as DEFAULT_K
 from quorum.reranking.defaults import DEFAULT_KS as DEFAULT_KS
 from quorum.reranking.defaults import DEFAULT_TOP_N as DEFAULT_TOP_N
 from quorum.reranking.defaults import DEFAULT_TOP_NS as DEFAULT_TOP_NS
+from quorum.reranking.defaults import PLANNED_KS as PLANNED_KS
 from quorum.reranking.missing_scores import is_majority_unscored, num_missing, with_neutral_scores, would_all_tie
 from quorum.types import Candidate
 
@@ -45,7 +46,6 @@ BEST_OF_N = "rr.all"
 DEFAULT_STRATEGY = "w.rr.majk"  # chooses where there are scores, and no strategy is named
 ALIASES = {"majority": VOTE, "best-of-n": BEST_OF_N, "weighted": WEIGHTED_VOTE}  # the field's usual names
 RERANKER = "reranker"  # a reranker's most probable answer
-PLANNED_KS = (3, 5, 8)  # that a plan considers
 
 
 def plain_score(score: float) -> float:

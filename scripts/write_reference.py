@@ -21,7 +21,7 @@ from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 
 import quorum
-from quorum.api.options import Planning, SampleOptions, declared
+from quorum.api.options import Comparing, Planning, Reporting, SampleOptions, declared
 from quorum.cli import COMMANDS, add_command_arguments
 from quorum.loading.solving import check_options
 from quorum.server.app import create_app
@@ -224,7 +224,7 @@ def python() -> Iterator[str]:
         for member, method in vars(value).items() if inspect.isclass(value) else ():
             if not member.startswith("_") and (inspect.isfunction(method) or isinstance(method, property)):
                 yield from (f"### {name}.{member}", "", *described_value(method))
-    for kind in (SampleOptions, Planning):
+    for kind in (SampleOptions, Reporting, Comparing, Planning):
         yield from (f"## {kind.__name__}", "", *described_value(kind))
         for name, option in declared(kind).items():
             value = "=False" if option.flag.default is True else ""

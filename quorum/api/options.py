@@ -1,4 +1,4 @@
-"""The options for reading, grading and planning, each declared once with its type, default and help.
+"""The options for reading, grading, reporting and planning, each declared once with its type, default and help.
 
 Python takes them as keyword arguments. The flags of the commands and the reference pages are made from them. An option
 reaches `ReadOptions`, `Policy`, `Goal` or `Rates` if that has a field of the same name.
@@ -9,12 +9,11 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Annotated, Any, Literal, TypedDict, TypeVar
 
-from quorum.reranking.strategies import DEFAULT_TOP_NS, PLANNED_KS
-from quorum.samples.importers import IMPORTERS
-from quorum.samples.rows import ScoreTransform, StepScore
+from quorum.reranking.defaults import DEFAULT_KS, DEFAULT_TOP_NS, PLANNED_KS
+from quorum.types import ScoreTransform, StepScore
 
 Value = TypeVar("Value")
-Kind = Literal["count", "seed", "share", "number", "path", "pairs"]
+Kind = Literal["count", "seed", "share", "number", "path", "tool", "pairs"]
 
 
 @dataclass(frozen=True)
@@ -33,7 +32,6 @@ class Flag:
     kind: Kind | None = None
     name: str | None = None
     nargs: Literal["+", "*"] | None = None
-    choices: Sequence[str] | None = None
 
 
 @dataclass(frozen=True)
@@ -99,10 +97,10 @@ class Reading(TypedDict, total=False):
     importer: Annotated[
         str | None,
         Flag(
-            f"tool that wrote the files (default: detected): {', '.join(IMPORTERS)}",
+            "tool that wrote the files (default: detected); `quorum import --help` lists them",
             metavar="TOOL",
             name="--from",
-            choices=list(IMPORTERS),
+            kind="tool",
         ),
     ]
     records: Annotated[
@@ -211,6 +209,47 @@ def several(meaning: str, default: Sequence[int]) -> Flag:
 
 K_HELP = "numbers of largest clusters to try in the MajK strategies"
 TOP_N_HELP = "numbers of best-scored samples to try in maj1.topn"
+SEED = Flag("seed of the random subsets and resamples (default: 0)", 0, kind="seed")
+
+
+class Estimating(TypedDict, total=False):
+    """What reports and comparisons share."""
+
+    k: Annotated[int | Sequence[int], several(K_HELP, DEFAULT_KS)]
+    top_n: Annotated[int | Sequence[int], several(TOP_N_HELP, DEFAULT_TOP_NS)]
+    seed: Annotated[int, SEED]
+
+
+class Reporting(Estimating, total=False):
+    """What a report measures and shows."""
+
+    strategy: Annotated[
+        str | Sequence[str] | None,
+        Flag(
+            "rows to show, in this order: strategies such as maj1, rr.all, w.rr and w.rr.majk, or pass, majk, "
+            "reranker, reranker.cv and recalculated (default: all)",
+            metavar="NAME",
+            nargs="+",
+        ),
+    ]
+    min_samples: Annotated[int, Flag("leave out problems with fewer samples", 1, metavar="M", kind="count")]
+    stopping: Annotated[bool, Flag("also measure how much stopping early and partial scoring would save", False)]
+
+
+class Comparing(Estimating, total=False):
+    """What a comparison measures."""
+
+    strategy: Annotated[
+        str | Sequence[str] | None,
+        Flag(
+            "metrics to compare: strategies such as maj1, rr.all, w.rr and w.rr.majk, or pass, majk, reranker and "
+            "reranker.cv (default: all for two runs, the main ones for more)",
+            metavar="NAME",
+            nargs="+",
+        ),
+    ]
+    n: Annotated[int | None, Flag("samples per problem (default: the most that all runs have)", kind="count")]
+    intersection: Annotated[bool, Flag("use only the problems that all runs have", False)]
 
 
 class Planning(TypedDict, total=False):
@@ -234,7 +273,7 @@ class Planning(TypedDict, total=False):
     ]
     k: Annotated[int | Sequence[int], several(K_HELP, PLANNED_KS)]
     top_n: Annotated[int | Sequence[int], several(TOP_N_HELP, DEFAULT_TOP_NS)]
-    seed: Annotated[int, Flag("seed of the random subsets and resamples (default: 0)", 0, kind="seed")]
+    seed: Annotated[int, SEED]
     stop: Annotated[
         str | Sequence[str] | None,
         Flag(
@@ -268,6 +307,14 @@ class Planning(TypedDict, total=False):
     free_scores: Annotated[
         bool, Flag("the samples come with their scores, as with a probe that reads its own generator", False)
     ]
+
+
+class ReportOptions(Reporting, SampleOptions, total=False):
+    """All options of `quorum.report`."""
+
+
+class CompareOptions(Comparing, SampleOptions, total=False):
+    """All options of `quorum.compare`."""
 
 
 class PlanOptions(Planning, SampleOptions, total=False):

@@ -3,14 +3,15 @@
 import re
 import shlex
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Unpack, overload
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, Unpack, cast, overload
 
 from quorum.answers.policy import Policy
-from quorum.api.options import reading_flags
+from quorum.api.options import CompareOptions, Comparing, Reporting, ReportOptions, reading_flags, with_defaults
 from quorum.api.sample_data import (
     GradedSamples,
     SampleData,
@@ -52,7 +53,7 @@ from quorum.reranking.report.rounds import FIRST_ROUND_ONLY, first_round, round_
 from quorum.reranking.report.runs import Run, graded_run, report_file, reported_run
 from quorum.reranking.report.training.mismatches import ListedMismatch
 from quorum.reranking.stopping.replay import stopping_report
-from quorum.reranking.strategies import ALIASES, DEFAULT_K, DEFAULT_KS, DEFAULT_TOP_N, DEFAULT_TOP_NS
+from quorum.reranking.strategies import ALIASES
 from quorum.runs.outputs import protected
 from quorum.samples.formats.run_folder import Selection
 from quorum.samples.formats.sources import chosen_files
@@ -232,16 +233,10 @@ class SampleComparison(RunComparison):
 def report(
     data: SampleData,
     *,
-    k: int | Sequence[int] = DEFAULT_KS,
-    top_n: int | Sequence[int] = DEFAULT_TOP_NS,
-    strategy: str | Sequence[str] | None = None,
-    min_samples: int = 1,
-    stopping: bool = False,
-    seed: int = 0,
     page_mb: float = 32.0,
     checksums: bool = True,
     progress: bool = False,
-    **options: Unpack[SampleOptions],
+    **options: Unpack[ReportOptions],
 ) -> SampleReport:
     """Measure the accuracy of single samples, majority voting and reranking.
 
@@ -251,29 +246,25 @@ def report(
     Args:
         data: samples with expected answers. One or more paths, a list of dicts, a pandas DataFrame or a
             `datasets.Dataset`.
-        k: numbers of largest clusters to try in the strategies that choose from these.
-        top_n: numbers of best-scored samples to try in `maj1.topn`.
-        strategy: names of the metrics that tables and figures show, in this order. The default is all.
-        min_samples: leave out problems with fewer samples.
-        stopping: also measure how much stopping rules and partial scoring would save.
-        seed: for random subsets and resamples.
         page_mb: MiB of solution text to keep for report.html. It changes no number.
         checksums: record the SHA-256 of each file.
         progress: show progress on standard error.
-        options: how to read and grade the samples; see `quorum.api.sample_data.SampleOptions`.
+        options: what to measure, and how to read and grade the samples; see `Reporting` and `SampleOptions`.
 
     Raises:
         InputError: the data cannot be read, or a problem has no expected answer.
     """
-    check_options(report, options)
-    strategies = _metric_names(strategy)
-    ks, top_ns = sorted(set(listed(k))), sorted(set(listed(top_n)))
+    check_options(report, options, ReportOptions)
+    asked, shared = _split(options, Reporting)
+    seed, min_samples = asked.seed, asked.min_samples
+    strategies = _metric_names(asked.strategy)
+    ks, top_ns = sorted(set(listed(asked.k))), sorted(set(listed(asked.top_n)))
     page_bytes = round(page_mb * MIB)
 
     # 1. Read the samples, group the equivalent answers of each problem, and grade them. A training run goes by step.
     data, selection = _without_other_files(data)
-    reward_field = (options.get("fields") or {}).get("reward")
-    limit = options.pop("limit", None)  # counts in every step
+    reward_field = (shared.get("fields") or {}).get("reward")
+    limit = shared.pop("limit", None)  # counts in every step
     with RunRows(reward_field, limit=limit) as run_rows:
         samples = grade_samples(
             data,
@@ -283,7 +274,7 @@ def report(
             progress=progress,
             allow_rounds=True,
             run=run_rows,
-            **options,
+            **shared,
         )
         run = follow_run(run_rows, samples, min_samples=min_samples, page_bytes=page_bytes, seed=seed)
 
@@ -313,12 +304,10 @@ def report(
     else:
         reranker = measure_reranker(graded.problems, estimates, seed=seed)
     estimates += scoring.estimates
-    stopping_rules = stopping_report(graded.problems, ks=ks, top_ns=top_ns, seed=seed) if stopping else None
+    stopping_rules = stopping_report(graded.problems, ks=ks, top_ns=top_ns, seed=seed) if asked.stopping else None
 
     # 4. Average over the problems, and test the differences.
-    source = _source(
-        samples, options, limit=limit, selection=selection, num_excluded=num_excluded, has_page=page_mb > 0
-    )
+    source = _source(samples, shared, limit=limit, selection=selection, num_excluded=num_excluded, has_page=page_mb > 0)
     result = build_report(
         graded,
         estimates,
@@ -334,7 +323,7 @@ def report(
         rounds=rounds,
         reranker=reranker,
         stopping=stopping_rules,
-        scores_only_rank=options.get("score") is not None,
+        scores_only_rank=shared.get("score") is not None,
         strategies=strategies,
     )
     _check_rows(result, scoring_note=scoring.note)
@@ -345,6 +334,12 @@ def report(
         trained=reranker.validation,
         _mismatches=run.mismatches,
     )
+
+
+def _split(options: Mapping[str, Any], kind: type) -> tuple[SimpleNamespace, SampleOptions]:
+    """The values of a function's own options, and the options for reading and grading that were given."""
+    own = with_defaults(kind, options)
+    return SimpleNamespace(**own), cast(SampleOptions, {name: x for name, x in options.items() if name not in own})
 
 
 def _metric_names(strategy: str | Sequence[str] | None) -> list[str] | None:
@@ -440,15 +435,9 @@ def compare(
     a: "SampleData | SampleReport",
     b: "SampleData | SampleReport",
     *more: "SampleData | SampleReport",
-    n: int | None = None,
-    k: int | Sequence[int] = (DEFAULT_K,),
-    top_n: int | Sequence[int] = (DEFAULT_TOP_N,),
-    strategy: str | Sequence[str] | None = None,
-    intersection: bool = False,
-    seed: int = 0,
     page_mb: float = 32.0,
     progress: bool = False,
-    **options: Unpack[SampleOptions],
+    **options: Unpack[CompareOptions],
 ) -> SampleComparison | ModelTable:
     """Compare sets of samples of the same problems, such as those of several models or prompts.
 
@@ -459,34 +448,30 @@ def compare(
         a: samples, as for `report`; a report; or the folder of a saved report.
         b: the same. Differences are A minus B.
         more: further sets. Every pair is tested.
-        n: number of samples per problem to compare at. The default is the largest that all have.
-        k, top_n: parameters of the strategies, as for `report`.
-        strategy: names of the metrics to compare. The default is all for two sets, and the main ones for more.
-        intersection: compare on the problems that all have, if the sets of problems differ.
-        seed: for random subsets and resamples.
         page_mb: MiB of solution text per side to keep for `save`.
         progress: show progress on standard error.
-        options: how to read and grade the samples; see `quorum.api.sample_data.SampleOptions`.
+        options: what to compare, and how to read and grade the samples; see `Comparing` and `SampleOptions`.
 
     Raises:
         InputError: the data cannot be read, or the sets do not have the same problems.
     """
-    check_options(compare, options)
-    strategies = _metric_names(strategy)
+    check_options(compare, options, CompareOptions)
+    asked, shared = _split(options, Comparing)
+    strategies = _metric_names(asked.strategy)
     page_bytes = 0 if more else round(page_mb * MIB)
     runs = [
-        _run(label_of(place), data, page_bytes=page_bytes, seed=seed, progress=progress, **options)
+        _run(label_of(place), data, page_bytes=page_bytes, seed=asked.seed, progress=progress, **shared)
         for place, data in enumerate((a, b, *more))
     ]
     measured = measure(
-        [_with_own_hints(run, runs, options) for run in runs],
-        n=n,
-        ks=listed(k),
-        top_ns=listed(top_n),
+        [_with_own_hints(run, runs, shared) for run in runs],
+        n=asked.n,
+        ks=listed(asked.k),
+        top_ns=listed(asked.top_n),
         strategies=strategies,
-        intersection=intersection,
-        policy=with_options(Policy, options),
-        seed=seed,
+        intersection=asked.intersection,
+        policy=with_options(Policy, shared),
+        seed=asked.seed,
     )
     table = ModelTable(**_field_values(compare_models(measured), ModelComparison), _measured=measured)
     if more:

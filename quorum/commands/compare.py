@@ -6,15 +6,14 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.api.options import Comparing, declared, reading_flags, with_defaults
 from quorum.commands.options import (
-    add_estimate_arguments,
+    add_declared,
     add_grade_arguments,
     add_unlabelled_argument,
-    positive,
     sample_options,
 )
 from quorum.errors import InputError, NeedsOption, RowError
-from quorum.reranking.defaults import DEFAULT_K, DEFAULT_TOP_N
 from quorum.reranking.report.file_names import COMPARISON_NAMES, PAGE_OF_TWO, is_page
 
 _FOR_ONE_LAYOUT = frozenset(("--field", "--records", "--score-transform"))
@@ -34,16 +33,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="PATH",
         help="folder for a paper's figure and table, or an .html page that shows two runs side by side",
     )
-    parser.add_argument(
-        "--strategy",
-        nargs="+",
-        metavar="NAME",
-        help="metrics to compare: strategies such as maj1, rr.all, w.rr and w.rr.majk, or pass, majk, reranker and "
-        "reranker.cv (default: all for two runs, the main ones for more)",
-    )
-    parser.add_argument("--n", type=positive, help="samples per problem (default: the most that all runs have)")
-    add_estimate_arguments(parser, ks=[DEFAULT_K], top_ns=[DEFAULT_TOP_N])
-    parser.add_argument("--intersection", action="store_true", help="use only the problems that all runs have")
+    add_declared(parser, *declared(Comparing).values())
     add_unlabelled_argument(parser)
     parser.add_argument("--json", action="store_true", help="print JSON instead of the table")
     add_grade_arguments(parser)
@@ -67,14 +57,9 @@ def run(args: argparse.Namespace) -> int:
             args.a,
             args.b,
             *args.more,
-            n=args.n,
-            k=args.k,
-            top_n=args.top_n,
-            strategy=args.strategy,
-            intersection=args.intersection,
-            seed=args.seed,
             page_mb=32.0 if has_page else 0,
             progress=not args.quiet,
+            **with_defaults(Comparing, vars(args)),
             **sample_options(args),
         )
     except InputError as error:
@@ -105,7 +90,6 @@ def _advised(error: InputError | None) -> list[tuple[str, ...]]:
 
 def _check_that_advice_fits_all(paths: Sequence[Path], args: argparse.Namespace) -> None:
     """Options apply to all runs. If only some need them, raise InputError with commands that read one alone."""
-    from quorum.api.options import reading_flags
     from quorum.api.sample_data import grade_samples
     from quorum.reranking.report.runs import report_file
     from quorum.samples.detection.trial import UnclearFile

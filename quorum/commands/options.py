@@ -1,42 +1,33 @@
-"""Options that several commands share, and the types of their values."""
+"""Options that several commands share, and the types of their values.
+
+Functions import what they need, so that the help of a command loads neither the grader nor the readers of files.
+"""
 
 import argparse
 import json
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import fields, replace
+from dataclasses import fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, cast, get_args, get_origin
 
-from pydantic import NonNegativeInt, PositiveInt
-
-from quorum.answers.policy import Policy
 from quorum.api.options import (
-    K_HELP,
-    TOP_N_HELP,
     Grading,
     Option,
-    Planning,
     Reading,
     SampleOptions,
     declared,
-    several,
     with_options,
 )
-from quorum.commands.files import OVERWRITE_HELP
-from quorum.errors import InputError
-from quorum.reranking.display import names as naming
-from quorum.reranking.options import SelectorOptions
-from quorum.reranking.selector import SELECTORS, selector_name
-from quorum.reranking.strategies import ALIASES, STRATEGIES
-from quorum.samples import ReadOptions
-from quorum.solving.options import OPTIONS, Risk, StrategyName
+from quorum.errors import InputError, unknown
 
 if TYPE_CHECKING:
+    from quorum.answers.policy import Policy
     from quorum.models.base_evaluator import BaseEvaluator
     from quorum.models.options import Precision
     from quorum.runs.batches import Backend, Chunk
+    from quorum.samples import ReadOptions
 
 SAMPLE_OPTIONS = declared(SampleOptions)
 
@@ -65,10 +56,21 @@ def amount(text: str) -> float:
 
 def strategy(text: str) -> str:
     """Argument type: the name of a strategy."""
+    from quorum.reranking.selector import selector_name
+
     try:
         return selector_name(text)
     except InputError as error:
         raise argparse.ArgumentTypeError(str(error)) from error
+
+
+def _tool(text: str) -> str:
+    """Argument type: the name of an importer."""
+    from quorum.samples.importers import IMPORTERS
+
+    if text not in IMPORTERS:
+        raise argparse.ArgumentTypeError(str(unknown("tool", text, IMPORTERS)))
+    return text
 
 
 class _AddField(argparse.Action):
@@ -83,7 +85,7 @@ class _AddField(argparse.Action):
 
 def add_declared(parser: argparse._ActionsContainer, *options: Option, **changes: Any) -> None:
     """The flags of options from `quorum.api.options`, with changes to argparse's arguments."""
-    parsers = {"count": positive, "seed": seed, "share": risk, "number": float, "path": Path}
+    parsers = {"count": positive, "seed": seed, "share": risk, "number": float, "path": Path, "tool": _tool}
     for option in options:
         flag = option.flag
         arguments = {"dest": option.name, "default": flag.default, "help": flag.help.replace("%", "%%")}
@@ -95,7 +97,7 @@ def add_declared(parser: argparse._ActionsContainer, *options: Option, **changes
             arguments |= {
                 "metavar": flag.metavar,
                 "nargs": flag.nargs,
-                "choices": flag.choices or _choices(option.type),
+                "choices": _choices(option.type),
             }
             arguments["type"] = parsers.get(flag.kind or "")
         parser.add_argument(option.spelling, **arguments | changes)
@@ -144,6 +146,9 @@ def add_tolerance_argument(parser: argparse._ActionsContainer) -> None:
 
 def add_choice_arguments(parser: "argparse.ArgumentParser | argparse._ArgumentGroup") -> None:
     """The options of `quorum.reranking.options.SelectorOptions`."""
+    from quorum.reranking.options import SelectorOptions
+    from quorum.solving.options import OPTIONS
+
     for field in fields(SelectorOptions):
         if field.name in OPTIONS:
             add_option(parser, field.name)
@@ -157,6 +162,10 @@ def add_size_arguments(parser: "argparse.ArgumentParser | argparse._ArgumentGrou
 
 def add_option(parser: "argparse.ArgumentParser | argparse._ArgumentGroup", name: str, **changes: Any) -> None:
     """The flag of one of the `SolverOptions`, with changes to argparse's arguments."""
+    from pydantic import NonNegativeInt, PositiveInt
+
+    from quorum.solving.options import OPTIONS, Risk, StrategyName
+
     option = OPTIONS[name]
     kind: Any = get_args(option.type)[0] if option.default is None else option.type
     parsers = {PositiveInt: positive, NonNegativeInt: seed, Risk: risk, StrategyName: strategy, str: None}
@@ -169,6 +178,10 @@ def add_option(parser: "argparse.ArgumentParser | argparse._ArgumentGroup", name
 
 
 def _strategies_help() -> str:
+    from quorum.reranking.display import names as naming
+    from quorum.reranking.selector import SELECTORS
+    from quorum.reranking.strategies import ALIASES, STRATEGIES
+
     aliases = {name: f" or {alias}" for alias, name in ALIASES.items()}
     described = [f"{name}{aliases.get(name, '')}: {naming.meaning(name, 0)}" for name in STRATEGIES]
     described += [f"{name}: {selector.description}" for name, selector in SELECTORS.items()]
@@ -182,25 +195,17 @@ def sample_options(args: argparse.Namespace) -> SampleOptions:
     )
 
 
-def add_estimate_arguments(
-    parser: "argparse.ArgumentParser | argparse._ArgumentGroup", *, ks: Sequence[int], top_ns: Sequence[int]
-) -> None:
-    """The parameters of strategies when several values are compared, and the seed of the estimates."""
-    planning = declared(Planning)
-    k, top_n = (
-        replace(planning["k"], flag=several(K_HELP, ks)),
-        replace(planning["top_n"], flag=several(TOP_N_HELP, top_ns)),
-    )
-    add_declared(parser, k, top_n, planning["seed"])
-
-
-def read_options(args: argparse.Namespace) -> ReadOptions:
+def read_options(args: argparse.Namespace) -> "ReadOptions":
     """The values of `add_read_arguments`."""
+    from quorum.samples import ReadOptions
+
     return with_options(ReadOptions, vars(args))
 
 
-def policy(args: argparse.Namespace) -> Policy:
+def policy(args: argparse.Namespace) -> "Policy":
     """Which answers are equal, from `add_grade_arguments`."""
+    from quorum.answers.policy import Policy
+
     return with_options(Policy, vars(args))
 
 
@@ -210,6 +215,8 @@ def extraction(args: argparse.Namespace) -> dict[str, bool]:
 
 
 def add_bulk_arguments(parser: argparse.ArgumentParser) -> None:
+    from quorum.commands.files import OVERWRITE_HELP
+
     group = parser.add_argument_group("large jobs")
     group.add_argument(
         "--workers", type=positive, metavar="W", help="number of processes; each loads the model (default: this one)"

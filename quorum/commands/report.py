@@ -4,17 +4,16 @@ import argparse
 import sys
 from pathlib import Path
 
+from quorum.api.options import Reporting, declared, with_defaults
 from quorum.commands.options import (
-    add_estimate_arguments,
+    add_declared,
     add_grade_arguments,
     add_judge_argument,
     add_limit_argument,
     add_unlabelled_argument,
     amount,
-    positive,
     sample_options,
 )
-from quorum.reranking.defaults import DEFAULT_KS, DEFAULT_TOP_NS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -26,22 +25,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="DIR",
         help="folder for report.html, report.json, and a paper's figure and table",
     )
-    parser.add_argument(
-        "--strategy",
-        nargs="+",
-        metavar="NAME",
-        help="rows to show: strategies such as maj1, rr.all, w.rr and w.rr.majk, or pass, majk, reranker, reranker.cv "
-        "and recalculated (default: all)",
-    )
-    add_estimate_arguments(parser, ks=DEFAULT_KS, top_ns=DEFAULT_TOP_NS)
-    parser.add_argument(
-        "--min-samples", type=positive, default=1, metavar="M", help="leave out problems with fewer samples"
-    )
+    add_declared(parser, *declared(Reporting).values())
     add_unlabelled_argument(parser)
     add_limit_argument(parser)
-    parser.add_argument(
-        "--stopping", action="store_true", help="also measure how much stopping early and partial scoring would save"
-    )
     parser.add_argument("--json", action="store_true", help="print report.json instead of the table")
     parser.add_argument(
         "--page-mb",
@@ -67,15 +53,10 @@ def run(args: argparse.Namespace) -> int:
         check_outputs([*files, args.references], *(args.output / name for name in NAMES))
     found = report(
         args.files,
-        k=args.k,
-        top_n=args.top_n,
-        strategy=args.strategy,
-        min_samples=args.min_samples,
-        stopping=args.stopping,
-        seed=args.seed,
         page_mb=0 if args.output is None else args.page_mb,
         checksums=args.json or args.output is not None,
         progress=not args.quiet,
+        **with_defaults(Reporting, vars(args)),
         **sample_options(args),
     )
     if args.output is not None:

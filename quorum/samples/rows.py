@@ -5,7 +5,7 @@ import re
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields
-from typing import Annotated, Literal, get_args
+from typing import Annotated, get_args
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, field_validator
 
@@ -14,12 +14,10 @@ from quorum.answers.extract import reference_answer
 from quorum.errors import InputError
 from quorum.samples.rank_scores import LOGIT, SCORE, logit_in, product_score, reward_score, stored_score
 from quorum.types import Candidate
-
-StepScore = Literal["last", "min", "prod", "mean"]
-ScoreTransform = Literal["sigmoid", "minmax"]
+from quorum.types import ScoreTransform as ScoreTransform
+from quorum.types import StepScore as StepScore
 
 STEP_SCORES: tuple[StepScore, ...] = get_args(StepScore)
-SCORE_TRANSFORMS: tuple[ScoreTransform, ...] = get_args(ScoreTransform)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -8,6 +8,7 @@ import argparse
 import inspect
 from importlib import import_module
 from pathlib import Path
+from typing import Unpack, get_args, get_origin
 
 from pydantic import BaseModel
 
@@ -44,7 +45,9 @@ def python_names():
         if inspect.isfunction(value) or value is quorum.Solver:
             for place, one in enumerate(inspect.signature(value).parameters.values()):
                 position = f" at {place}" * (one.kind is one.POSITIONAL_OR_KEYWORD)
-                yield f"quorum.{name}({one.name}{position})"
+                is_options = get_origin(one.annotation) is Unpack
+                for keyword in get_args(one.annotation)[0].__annotations__ if is_options else [one.name]:
+                    yield f"quorum.{name}({keyword}{position})"
 
 
 def surface():

@@ -337,3 +337,12 @@ def test_refuses_rows_without_a_generation(tmp_path: Path, capsys: pytest.Captur
     assert main(["report", str(rows), "-o", str(tmp_path / "out"), "--json"]) == 0
     warnings = json.loads(capsys.readouterr().out)["warnings"]
     assert any(w.startswith("Counted 1 row without a solution and without an answer as wrong.") for w in warnings)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["report", "compare"])
+def test_help_loads_neither_the_grader_nor_the_readers(command: str) -> None:
+    arguments = [sys.executable, "-X", "importtime", "-m", "quorum", command, "--help"]
+    result = subprocess.run(arguments, capture_output=True, text=True, timeout=60, check=True)
+    assert "--strategy" in result.stdout
+    assert [name for name in ("quorum.answers", "quorum.samples", "pydantic") if name in result.stderr] == []
