@@ -5,7 +5,7 @@
 # --run-code needs namespaces: docker run --security-opt seccomp=unconfined --security-opt apparmor=unconfined
 ARG EXTRAS=api,local,models,postgres,serve
 
-FROM python:3.11-slim AS build
+FROM python:3.14-slim AS build
 ARG TORCH_INDEX=https://download.pytorch.org/whl/cpu
 ARG EXTRAS
 RUN python -m venv /opt/quorum
@@ -24,7 +24,7 @@ COPY recipes recipes
 RUN case "$EXTRAS" in *vllm*) : > constraints.txt ;; esac \
     && pip install --no-cache-dir --extra-index-url "$TORCH_INDEX" --constraint constraints.txt ".[$EXTRAS]"
 
-FROM python:3.11-slim
+FROM python:3.14-slim
 ARG EXTRAS
 # bubblewrap is for --run-code, and libgomp1 for llama.cpp. DeepSpeed and vLLM compile kernels when they start.
 RUN case "$EXTRAS" in *all*|*train*|*vllm*) compiler=g++ ;; esac \

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, TypeVar, get_args
+from typing import Any, get_args
 
 import yaml  # type: ignore[import-untyped]  # ships no types
 from pydantic import BaseModel, ConfigDict, ValidationError
@@ -21,10 +21,7 @@ class Section(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True, allow_inf_nan=False, populate_by_name=True)
 
 
-R = TypeVar("R", bound=BaseModel)
-
-
-def load_recipe(recipe: type[R], path: Path | None, overrides: Sequence[str] = ()) -> R:
+def load_recipe[R: BaseModel](recipe: type[R], path: Path | None, overrides: Sequence[str] = ()) -> R:
     """Read a recipe file.
 
     Args:
@@ -42,7 +39,7 @@ def load_recipe(recipe: type[R], path: Path | None, overrides: Sequence[str] = (
     return check_recipe(recipe, fields, "settings" if path is None else str(path))
 
 
-def check_recipe(recipe: type[R], fields: dict[str, Any], place: str) -> R:
+def check_recipe[R: BaseModel](recipe: type[R], fields: dict[str, Any], place: str) -> R:
     """Validate the fields of a recipe.
 
     Args:

@@ -11,7 +11,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from types import TracebackType
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")  # C0 except tab and line feed, DEL, C1
 
@@ -53,10 +53,9 @@ SLOW_S = 2.0
 LINE_EVERY_S = 10.0
 SILENT_S = 4.0  # the longest pause for someone who waits for an answer
 ROWS_PER_LINE = 100_000
-Item = TypeVar("Item")
 
 
-def with_progress(rows: Iterable[Item]) -> Iterator[Item]:
+def with_progress[Item](rows: Iterable[Item]) -> Iterator[Item]:
     """Pass rows on, and show how many have been read."""
     if sys.stderr.isatty():
         from tqdm import tqdm

@@ -15,7 +15,7 @@ from typing import Any
 
 WORDS = "So we compute 12 * 7 = 84 , and then check the sum again . Wait , let me verify that step .".split()
 FAULT_AFTER = 3  # tokens
-TURNS_TO_HANDLER = 10  # of the event loop; Python 3.11 needs 3
+TURNS_TO_HANDLER = 10  # of the event loop
 Body = dict[str, Any]
 
 

@@ -314,5 +314,5 @@ def _best(
 
 def _fitted(varied_MK: FloatArray, correct_M: BoolArray, rows_M: BoolArray, strength: float) -> LogisticRegression:
     """The lowest mean log loss plus `strength / 2` times the squared weights."""
-    regression = LogisticRegression(C=1 / (strength * rows_M.sum()), max_iter=MAX_ITERATIONS)
+    regression = LogisticRegression(alpha=strength * rows_M.sum(), max_iter=MAX_ITERATIONS)
     return regression.fit(varied_MK[rows_M], correct_M[rows_M])

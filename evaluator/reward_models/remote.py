@@ -376,7 +376,7 @@ def _find_endpoint(client: ScoringClient, model: dict[str, str], path: str | Non
             endpoint.numbers(client.ask(endpoint.path, {**model, **endpoint.body(*_TRIAL, PLAIN)}))
         except Refused as error:
             missing |= set() if error.has_endpoint else {endpoint.path}
-        except (LookupError, TypeError, ValueError):
+        except LookupError, TypeError, ValueError:
             continue
         else:
             return endpoint

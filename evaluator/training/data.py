@@ -281,5 +281,5 @@ def calculated(line: str) -> Fraction | None:
         return None
     try:
         return Fraction(match[1].replace(",", ""))
-    except (ValueError, ZeroDivisionError):
+    except ValueError, ZeroDivisionError:
         return None

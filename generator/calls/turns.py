@@ -170,6 +170,6 @@ def _as_sent(call: ToolCall) -> Message:
     arguments = call.arguments
     try:
         json.loads(arguments)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         arguments = json.dumps({"code": _call(arguments).code})
     return {"id": call.id, "type": "function", "function": {"name": call.name, "arguments": arguments}}

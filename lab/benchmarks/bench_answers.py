@@ -22,7 +22,7 @@ from fractions import Fraction
 from functools import partial
 from pathlib import Path
 from statistics import median
-from typing import Any, TypeAlias
+from typing import Any
 
 from math_verify import parse, verify
 
@@ -30,8 +30,8 @@ from lab.benchmarks.timing import print_ratio, take_turns
 from quorum.answers import Grade, cluster, grade
 
 ROUNDS = 3
-Labels: TypeAlias = list[int | None]
-Rows: TypeAlias = list[dict[str, Any]]
+type Labels = list[int | None]
+type Rows = list[dict[str, Any]]
 
 
 def main() -> None:

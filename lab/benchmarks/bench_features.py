@@ -270,7 +270,7 @@ def main() -> None:
         for _ in range(args.rounds):
             for name, is_sized in sized.items():
                 found = [JOBS[name](given) for given in (inputs if is_sized else inputs[:1])]
-                seconds[name] = list(map(min, found, seconds.get(name, found)))
+                seconds[name] = list(map(min, found, seconds.get(name, found), strict=True))
     _print(chosen, seconds)
 
 

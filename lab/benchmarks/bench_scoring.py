@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Sequence
 from itertools import islice
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import torch
 
@@ -35,8 +35,8 @@ from quorum.training.settings import ModelSection
 NUM_CANDIDATES = 64
 NUM_TOKENS = 100  # of a problem, and of a solution on average
 
-Problems: TypeAlias = list[tuple[str, list[str]]]
-Score: TypeAlias = Callable[[str, Sequence[str]], list[float | None]]
+type Problems = list[tuple[str, list[str]]]
+type Score = Callable[[str, Sequence[str]], list[float | None]]
 
 
 def main() -> None:

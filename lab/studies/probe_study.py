@@ -77,9 +77,9 @@ def held_out_scores(learned: ReadSolutions, scored: ReadSolutions, *, num_learne
         known = [id_ for id_ in problems if fold_of[id_] != fold][:num_learned]
         learns_M = np.isin([id_ for id_, _ in learned.keys], known)
         is_scored_M = np.array([fold_of[id_] == fold for id_, _ in scored.keys])
-        directions = main_directions(learned.values_M[learns_M].flatten(1).numpy())
+        directions = main_directions(learned.values_M.flatten(1).numpy()[learns_M])
         fitted = fit_probe(directions, learned.correct_M[learns_M], learned.group_M[learns_M])
-        values_MD = scored.values_M[is_scored_M].flatten(1).numpy()
+        values_MD = scored.values_M.flatten(1).numpy()[is_scored_M]
         scores_M[is_scored_M] = expit(values_MD @ fitted.weights_D + fitted.bias)
         say(f"fold {fold + 1} of {NUM_FOLDS}, learned from {len(known)} problems")
     calibrate = fit_platt(scores_M, scored.correct_M)

@@ -94,7 +94,7 @@ class _Handler(BaseHTTPRequestHandler):
             self._send_event({"choices": [], "usage": usage})
             self.wfile.write(b"data: [DONE]\n\n")
 
-    def _generate(self, text: str, num_tokens: int) -> Generator[str, None, None]:
+    def _generate(self, text: str, num_tokens: int) -> Generator[str]:
         """Yield the text in pieces as the time passes, until it ends or the client leaves."""
         recorded, start_s, duration_s = self.recorded, time.monotonic(), num_tokens / self.recorded.speed
         with recorded.lock:

@@ -187,11 +187,8 @@ TABLES: dict[str, Callable[[], Iterator[str]]] = {
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("tables", nargs="*", metavar="TABLE")  # in Python 3.11, `choices` refuses an empty list
-    names = parser.parse_args().tables
-    if unknown := [name for name in names if name not in TABLES]:
-        parser.error(f"there is no table {unknown[0]!r}; choose from {', '.join(TABLES)}")
-    for wanted in names or TABLES:
+    parser.add_argument("tables", nargs="*", choices=TABLES)
+    for wanted in parser.parse_args().tables or TABLES:
         for line in TABLES[wanted]():
             print(line, flush=True)
         print()

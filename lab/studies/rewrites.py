@@ -7,9 +7,8 @@ import re
 from collections.abc import Callable
 from itertools import pairwise
 from random import Random
-from typing import TypeAlias
 
-Rewrite: TypeAlias = Callable[[str, Random], str | None]
+type Rewrite = Callable[[str, Random], str | None]
 
 SENTENCE = "So the result is "
 

@@ -3,25 +3,21 @@
 import logging
 from collections.abc import Callable
 from functools import wraps
-from typing import ParamSpec, TypeVar
-
-_Arguments = ParamSpec("_Arguments")
-_Result = TypeVar("_Result")
 
 _log = logging.getLogger(__name__)
 
 
-def guarded(
-    fallback: Callable[[str], _Result], outcome: str
-) -> Callable[[Callable[_Arguments, _Result]], Callable[_Arguments, _Result]]:
+def guarded[**Arguments, Result](
+    fallback: Callable[[str], Result], outcome: str
+) -> Callable[[Callable[Arguments, Result]], Callable[Arguments, Result]]:
     """Decorate a function of a text, so that an error is logged with its `outcome` and gives `fallback(text)`.
 
     A first argument that is not a text is the caller's mistake, and still raises.
     """
 
-    def decorate(function: Callable[_Arguments, _Result]) -> Callable[_Arguments, _Result]:
+    def decorate(function: Callable[Arguments, Result]) -> Callable[Arguments, Result]:
         @wraps(function)
-        def call(*args: _Arguments.args, **kwargs: _Arguments.kwargs) -> _Result:
+        def call(*args: Arguments.args, **kwargs: Arguments.kwargs) -> Result:
             try:
                 return function(*args, **kwargs)
             except Exception as error:

@@ -2,15 +2,12 @@
 
 from collections.abc import Iterable
 from functools import lru_cache
-from typing import TypeVar
 
 from quorum.answers import Policy, is_correct
 from quorum.answers import cluster as cluster_answers
 from quorum.answers.extract import reference_answer, solves
 from quorum.errors import InputError
 from quorum.programs.solutions import is_program, read_answer
-
-CellT = TypeVar("CellT")
 
 
 def extract(text: str | float | None, *, problem: str | None = None, last_number: bool = True) -> str | None:
@@ -75,7 +72,7 @@ def cell_text(value: str | float | None) -> str | None:
     return None if known is None else str(known)
 
 
-def known_cell(value: CellT | None) -> CellT | None:
+def known_cell[CellT](value: CellT | None) -> CellT | None:
     """The value of a cell in a table; None for an empty one, into which pandas writes NaN or NA."""
     return None if type(value).__name__ == "NAType" or value != value else value
 

@@ -154,7 +154,7 @@ def _row(fields: Mapping[str, Any]) -> dict[str, Any]:
 def _number(name: str, value: Any) -> float | None:
     try:
         return value if value is None or isinstance(value, RankScore) else float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise InputError(f"`{name}` must be a number; got {value!r}.") from None
     except OverflowError:
         raise InputError(f"`{name}` must be a number; got one that is too large for a float.") from None

@@ -7,12 +7,11 @@ reaches `ReadOptions`, `Policy`, `Goal` or `Rates` if that has a field of the sa
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields
 from pathlib import Path
-from typing import Annotated, Any, Literal, TypedDict, TypeVar
+from typing import Annotated, Any, Literal, TypedDict
 
 from quorum.reranking.defaults import DEFAULT_KS, DEFAULT_TOP_NS, PLANNED_KS
 from quorum.types import ScoreTransform, StepScore
 
-Value = TypeVar("Value")
 Kind = Literal["count", "seed", "share", "number", "path", "tool", "pairs"]
 
 
@@ -57,7 +56,7 @@ def with_defaults(kind: type, given: Mapping[str, Any]) -> dict[str, Any]:
     return {name: given.get(name, option.flag.default) for name, option in declared(kind).items()}
 
 
-def with_options(kind: type[Value], options: Mapping[str, Any]) -> Value:
+def with_options[Value](kind: type[Value], options: Mapping[str, Any]) -> Value:
     """Create a dataclass from the options that it has fields for."""
     names = (each.name for each in fields(kind))  # type: ignore[arg-type]  # no public type stands for a dataclass
     return kind(**{name: options[name] for name in names if name in options})

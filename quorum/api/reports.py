@@ -420,12 +420,24 @@ def _source(
 
 
 @overload
-def compare(a: "SampleData | SampleReport", b: "SampleData | SampleReport", **options: Any) -> SampleComparison: ...
+def compare(
+    a: "SampleData | SampleReport",
+    b: "SampleData | SampleReport",
+    *,
+    page_mb: float = ...,
+    progress: bool = ...,
+    **options: Unpack[CompareOptions],
+) -> SampleComparison: ...
 
 
 @overload
 def compare(
-    a: "SampleData | SampleReport", b: "SampleData | SampleReport", *more: "SampleData | SampleReport", **options: Any
+    a: "SampleData | SampleReport",
+    b: "SampleData | SampleReport",
+    *more: "SampleData | SampleReport",
+    page_mb: float = ...,
+    progress: bool = ...,
+    **options: Unpack[CompareOptions],
 ) -> SampleComparison | ModelTable: ...
 
 

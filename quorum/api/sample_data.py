@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from inspect import signature
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeAlias, Unpack
+from typing import TYPE_CHECKING, Any, Unpack
 
 from quorum.answers.extract import reads_like_solution
 from quorum.answers.policy import Policy
@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from pandas import DataFrame
 
 
-SampleData: TypeAlias = "str | Path | Iterable[str | Path] | Iterable[Mapping[str, Any]] | DataFrame | Dataset"
+type SampleData = str | Path | Iterable[str | Path] | Iterable[Mapping[str, Any]] | DataFrame | Dataset
 Record = dict[str, Any]
 
 

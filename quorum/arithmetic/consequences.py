@@ -43,7 +43,7 @@ def harmful_calculations(text: str, problem: str = "") -> list[str]:
             harmful = dependencies.of_answer(answer, written, found)
             if decides(text[found[places[0]].equation.end :], problem) and not dependencies.keep_order(written):
                 return false
-    except (ArithmeticError, TooMuchWork):
+    except ArithmeticError, TooMuchWork:
         return false
     return [one for place, one in zip(places, false, strict=True) if place in harmful or not found[place].steps]
 

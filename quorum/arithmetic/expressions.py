@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from decimal import Decimal
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from quorum.arithmetic.numerals import Numeral, power_of_ten
 from quorum.arithmetic.operators import OPERATORS
@@ -24,7 +24,7 @@ class Operation(NamedTuple):
     value: Decimal
 
 
-Expression: TypeAlias = Numeral | Operation
+type Expression = Numeral | Operation
 
 
 def calculate(name: str, *values: Decimal) -> Decimal:

@@ -22,7 +22,7 @@ def _combined(name: str, lefts: list[float], rights: list[float]) -> list[float]
         for right in rights:
             try:
                 found.append(_SIGNS[name](left, right))
-            except (ArithmeticError, ValueError):
+            except ArithmeticError, ValueError:
                 continue
     return found
 

@@ -68,7 +68,7 @@ def _aligned(left: Expression, right: Expression) -> list[tuple[Expression, Expr
         return None
     if (left := _regrouped(left, right)).name != right.name:
         return None
-    parts = list(map(_aligned, left.operands, right.operands))
+    parts = list(map(_aligned, left.operands, right.operands, strict=False))
     return None if None in parts else [pair for part in parts for pair in part or ()]
 
 

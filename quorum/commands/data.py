@@ -16,8 +16,9 @@ from quorum.samples.formats.slices import file_and_slice
 from quorum.terminal import inert
 
 if TYPE_CHECKING:
+    from pydantic import BaseModel
+
     from quorum.problems import ProblemRow
-    from quorum.problems.named import Recipe
     from quorum.problems.programs import Conversion
     from quorum.samples import ReadCounts
 
@@ -102,7 +103,7 @@ def run(args: argparse.Namespace) -> int:
     return 0
 
 
-def with_problem_sets(recipe: "Recipe") -> "Recipe":
+def with_problem_sets[Recipe: BaseModel](recipe: Recipe) -> Recipe:
     """The recipe with files in place of its named sets, which may be generated ones such as `arith:train[:1000]`."""
     from quorum.problems.named import with_problem_files
 

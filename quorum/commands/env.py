@@ -98,7 +98,7 @@ def memory_gib() -> float | None:
     """The machine's memory; None if unknown."""
     try:
         size = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
-    except (AttributeError, ValueError, OSError):
+    except AttributeError, ValueError, OSError:
         return None
     return round(size / 2**30, 1)
 

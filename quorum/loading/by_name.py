@@ -11,7 +11,7 @@ import difflib
 import re
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from quorum.errors import InputError
 from quorum.installation import REAL_MODEL_NOTE, local_model_command
@@ -152,8 +152,8 @@ def load_evaluator(
     from quorum.models.loading import load_tokenizer
     from quorum.models.vllm_engine import VllmEngine
 
-    options = {"hf_overrides": {"head_dtype": "float32"}} | split_vllm(name)[1]  # scores from bf16 logits often tie
-    engine = VllmEngine.from_pretrained(path, **options)
+    precise: dict[str, Any] = {"hf_overrides": {"head_dtype": "float32"}}  # scores from bf16 logits often tie
+    engine = VllmEngine.from_pretrained(path, **precise | split_vllm(name)[1])
     if reply := untrained_reply(load_tokenizer(path), card):
         return OwnReplyEvaluator(engine, reply, calibrate=calibrate)
     return LabelEvaluator(engine, prompt=prompt, calibrate=calibrate)

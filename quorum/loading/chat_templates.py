@@ -31,7 +31,7 @@ def warn_if_turns_never_end(name: str) -> None:
         return
     tokenizer = _settings(name, TOKENIZER)
     special = {int(number): token["content"] for number, token in tokenizer.get("added_tokens_decoder", {}).items()}
-    ids = _settings(name, "generation_config.json").get("eos_token_id")
+    ids: Any = _settings(name, "generation_config.json").get("eos_token_id")
     ends = [tokenizer.get("eos_token"), *map(special.get, ids if isinstance(ids, list) else [ids])]
     written = [token for token in special.values() if token in template]
     if written and not any(token in ends for token in written):

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import cache, partial
-from typing import Any, TypeVar
+from typing import Any
 
 from quorum.errors import QuorumError
 from quorum.loading.by_name import is_model, load_evaluator, load_generator, uses_http
@@ -17,8 +17,6 @@ from quorum.models.options import Precision
 from quorum.models.vllm_names import vllm_name
 from quorum.runs.gpus import visible_gpus
 from quorum.runs.pool import Pool
-
-Engine = TypeVar("Engine")
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,7 +117,7 @@ def _evaluator(asked: WorkerEvaluator) -> BaseEvaluator:
     return _first_that_loads(load, asked.in_vllm, asked.model)
 
 
-def _first_that_loads(load: Callable[[str], Engine], in_vllm: str | None, model: str) -> Engine:
+def _first_that_loads[Engine](load: Callable[[str], Engine], in_vllm: str | None, model: str) -> Engine:
     """vLLM supports fewer architectures and sizes than transformers."""
     if in_vllm is not None:
         try:

@@ -123,7 +123,7 @@ class BaseSampler(ABC):
         """Whether it has `forward`."""
         return False
 
-    def forward(self, body: Mapping[str, Any], slots: Slots | None = None) -> Generator[dict[str, Any], None, None]:
+    def forward(self, body: Mapping[str, Any], slots: Slots | None = None) -> Generator[dict[str, Any]]:
         """Send a body to `/chat/completions` once. Yield the reply, or with `stream`, each event as it arrives.
 
         The request ends when `slots` is cancelled or the generator is closed.
@@ -221,7 +221,7 @@ class SamplerWrapper(BaseSampler):
     def forwards(self) -> bool:
         return self.inner.forwards
 
-    def forward(self, body: Mapping[str, Any], slots: Slots | None = None) -> Generator[dict[str, Any], None, None]:
+    def forward(self, body: Mapping[str, Any], slots: Slots | None = None) -> Generator[dict[str, Any]]:
         return self.inner.forward(body, slots)
 
 

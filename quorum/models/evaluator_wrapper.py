@@ -1,14 +1,12 @@
 """The base class of wrappers around an evaluator. It forwards every member, so that no wrapper drops one."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from quorum.models.base_evaluator import BaseEvaluator, Checks, Scores
 from quorum.models.base_sampler import BaseSampler
 from quorum.models.evaluator_calls import check_problems, criticize, score_problems, score_solutions
 from quorum.models.protocols import Critique
-
-Result = TypeVar("Result")
 
 
 class EvaluatorWrapper(BaseEvaluator):
@@ -19,7 +17,7 @@ class EvaluatorWrapper(BaseEvaluator):
         @property
         def inner(self) -> BaseEvaluator: ...
 
-    def run(self, call: Callable[[BaseEvaluator], Iterable[Result]]) -> Iterator[Result]:
+    def run[Result](self, call: Callable[[BaseEvaluator], Iterable[Result]]) -> Iterator[Result]:
         """Make a call with the real evaluator, and yield its results."""
         return iter(call(self.inner))
 

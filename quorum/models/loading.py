@@ -155,7 +155,7 @@ def _quantisation(name: str) -> str | None:
         path = Path(cached)
     try:
         section = json.loads(path.read_bytes()).get("quantization_config")
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         return None
     return str(section.get("quant_method", "an unknown method")) if isinstance(section, dict) else None
 

@@ -112,9 +112,7 @@ class MixedSampler(BaseSampler):
             on_text=None if on_text is None else lambda index, text: on_text(places[index], text),
         )
 
-    def _share(
-        self, number: int, requests: Sequence[Request], params: SamplingParams
-    ) -> Generator[Completion, None, None]:
+    def _share(self, number: int, requests: Sequence[Request], params: SamplingParams) -> Generator[Completion]:
         """The completions of one generator."""
         sampler = self.samplers[number]
         places = [self._places(number, request) for request in requests]
@@ -150,12 +148,12 @@ def _named(completion: Completion, model: str) -> Completion:
     return replace(completion, provenance={"model": model, **completion.provenance})
 
 
-def _together(shares: Sequence[Generator[Completion, None, None]]) -> Iterator[Completion]:
+def _together(shares: Sequence[Generator[Completion]]) -> Iterator[Completion]:
     """Yield from all generators as completions arrive. An error is raised when the others have ended."""
     arrived: SimpleQueue[Completion | BaseException | None] = SimpleQueue()
     stopped = threading.Event()
 
-    def run(share: Generator[Completion, None, None]) -> None:
+    def run(share: Generator[Completion]) -> None:
         try:
             with contextlib.closing(share):
                 for completion in share:

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Generator, Iterator, Mapping, S
 from dataclasses import replace
 from functools import cached_property
 from queue import Empty, SimpleQueue
-from typing import Any, TypeVar
+from typing import Any
 
 from quorum.errors import InputError, Unavailable
 from quorum.models.base_sampler import BaseSampler
@@ -28,7 +28,6 @@ from quorum.runs.threads import LOOK_UP_S
 
 TIMEOUT_S = 3600.0  # a request may wait long in a busy server's queue, and a model may think long in silence
 SHORT_PROMPT = "1"  # fits into any context
-Result = TypeVar("Result")
 
 
 class OpenAIEngine(BaseSampler):
@@ -138,7 +137,7 @@ class OpenAIEngine(BaseSampler):
         """See `BaseSampler`."""
         return ServerDraw(self._shared, request, sample, params)
 
-    def forward(self, body: Mapping[str, Any], slots: Slots | None = None) -> Generator[dict[str, Any], None, None]:
+    def forward(self, body: Mapping[str, Any], slots: Slots | None = None) -> Generator[dict[str, Any]]:
         """See `BaseSampler`. The request waits for a connection as a sample does, and a rate limit slows both down."""
         arrived: SimpleQueue[dict[str, Any] | None] = SimpleQueue()
         future = submit(self._forward(body, arrived.put))
@@ -211,7 +210,7 @@ class OpenAIEngine(BaseSampler):
             logprobs.append(logprob)
         return tuple(logprobs)
 
-    async def _unless_too_long(
+    async def _unless_too_long[Result](
         self, send: Callable[[ModelServer, str], Awaitable[Result]], prompt: str
     ) -> Result | None:
         """Send a request about a prompt. None if the server rejects this prompt but accepts a short one.
@@ -253,7 +252,7 @@ class OpenAIEngine(BaseSampler):
         return logprob
 
 
-async def _if_answered(asking: Awaitable[Result]) -> Result | None:
+async def _if_answered[Result](asking: Awaitable[Result]) -> Result | None:
     """None if the server does not answer. The first sample then reports that, after its retries."""
     with contextlib.suppress(Unavailable):
         return await asking

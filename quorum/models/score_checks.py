@@ -20,7 +20,7 @@ def catching_failures(evaluator: Any) -> Iterator[None]:
     """Log what an evaluator raises, also by `sys.exit`, and raise EvaluatorFailed instead."""
     try:
         yield
-    except (QuorumError, CancelledError, KeyboardInterrupt, GeneratorExit):
+    except QuorumError, CancelledError, KeyboardInterrupt, GeneratorExit:
         raise
     except BaseException as error:
         what = f"{evaluator.name} raised {type(error).__name__}"

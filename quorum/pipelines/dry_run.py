@@ -90,10 +90,10 @@ def trainings(recipe: SequentialRecipe | SelfTrainingRecipe, folder: Path, *, nu
         return
     model = model if recipe.model is None else model_source(recipe.model)
     training = with_chat(changed(recipe, {"model": model})).training
-    data = (changed(training.data[0], {"path": samples}), *training.data[1:])
+    sources = (changed(training.data[0], {"path": samples}), *training.data[1:])
     num_kept = min(recipe.keep.per_problem or recipe.sampling.num_samples, recipe.sampling.num_samples)
     made_up = MadeUp(problems[: recipe.problems_per_round], num_kept, recipe.sampling.max_tokens)
-    training = changed(training, {"model.from_": model, "data": data})
+    training = changed(training, {"model.from_": model, "data": sources})
     yield made_up.training("training", quorum.generator.ssft.train.job, training, samples, num_gpus)
 
 

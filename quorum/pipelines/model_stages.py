@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import BaseModel
 
@@ -49,7 +49,6 @@ from quorum.samples.write import atomic_folder
 from quorum.terminal import Progress
 from quorum.training.settings import MEMORY_SETTINGS
 
-OptionsT = TypeVar("OptionsT", bound=PromptOptions)
 StageRecipe = SsftRecipe | SelfSamplingRecipe | EvaluatorRecipe
 # By name, because PyTorch takes seconds to import, and a pipeline first checks its recipe and its data.
 TRAINERS = {
@@ -135,7 +134,7 @@ def samples_stage(name: str, section: SamplesSection, model: Stage | Path | str,
     return Stage(name=name, settings=settings, inputs={**inputs, **more}, work=work, output="samples.jsonl")
 
 
-def with_prompt_text(options: OptionsT) -> OptionsT:
+def with_prompt_text[OptionsT: PromptOptions](options: OptionsT) -> OptionsT:
     """The options with the text of a prompt file in place of its name, so that stages notice when it changes."""
     if options.prompt is None or options.prompt in PROMPTS:
         return options

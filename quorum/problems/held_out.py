@@ -10,7 +10,6 @@ from dataclasses import dataclass
 from functools import lru_cache
 from hashlib import blake2b
 from pathlib import Path
-from typing import TypeVar
 
 from quorum.errors import InputError, RowError
 from quorum.problems.read import read_problems
@@ -85,7 +84,6 @@ def read_manifest(path: Path) -> dict[str, str]:
     return manifest
 
 
-Row = TypeVar("Row")
 IdAndText = tuple[str, str]
 
 MAX_EXAMPLES = 3
@@ -127,7 +125,7 @@ class HeldOut:
         return next((self.ids[key] for part in _parts(text) for key in _keys(part) if key in self.ids), None)
 
 
-def checked(
+def checked[Row](
     rows: Iterable[Row], question: Callable[[Row], IdAndText], held_out: Sequence[HeldOut], *, name: str
 ) -> Iterator[Row]:
     """Yield the rows of training data unchanged.

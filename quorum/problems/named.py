@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import BaseModel
 
@@ -27,7 +27,6 @@ from quorum.samples.rows import ReadCounts
 from quorum.samples.write import atomic_file, write_lines
 from quorum.terminal import say
 
-Recipe = TypeVar("Recipe", bound=BaseModel)
 Generated = Callable[[str, int, int], Iterable[ProblemRow]]
 """Makes the problems of an endless set: (split, first problem, number of problems)."""
 
@@ -36,7 +35,9 @@ _NAME = re.compile(r"(?P<set>[a-z][\w-]+):(?P<split>\w+)(?:\[(?P<start>\d*):(?P<
 _HELD_OUT = re.compile(r"(?:^|\.)(?:(?:test|transfer|evaluation|validation\w*)\.(?:problems|path)|disjoint_from\.\d+)$")
 
 
-def with_problem_files(recipe: Recipe, *, generated: Mapping[str, Generated] | None = None) -> Recipe:
+def with_problem_files[Recipe: BaseModel](
+    recipe: Recipe, *, generated: Mapping[str, Generated] | None = None
+) -> Recipe:
     """The recipe with files in place of its named sets and of its slices of files.
 
     Named sets that are trained on lose the problems that the recipe holds out for validation and tests. MATH, for

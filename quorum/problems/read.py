@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import ValidationError
 
@@ -34,8 +34,6 @@ from quorum.samples.formats.slices import WHOLE, file_and_slice
 from quorum.samples.formats.sources import STDIN, data_files, kind_of, raw_records
 from quorum.samples.rows import ReadCounts
 from quorum.terminal import say
-
-Item = TypeVar("Item")
 
 SETS = {problem_set.name: problem_set for problem_set in (GSM8K, MATH, MATH500, SVAMP, ASDIV, HUMANEVAL, MBPP, APPS)}
 
@@ -252,7 +250,7 @@ class _ProblemReader:
         return row
 
 
-def _sliced(rows: list[Item], parts: Sequence[slice], path: Path) -> list[Item]:
+def _sliced[Item](rows: list[Item], parts: Sequence[slice], path: Path) -> list[Item]:
     """The rows of a file that are in one of the slices. Raises InputError if there are none."""
     chosen = sorted({number for part in parts for number in range(len(rows))[part]})
     if not chosen:

@@ -23,7 +23,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from decimal import ROUND_HALF_EVEN, Context, Decimal
 from hashlib import blake2b
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from quorum.programs.library import OPERATORS
 from quorum.programs.machine import (
@@ -143,7 +143,7 @@ _RESERVED = frozenset((*keyword.kwlist, "math"))
 
 # A step assigns the value of an expression to the named variable. Without a name, it just runs. Steps are plain tuples,
 # and numbers are stored as such, because creating steps takes a tenth of the time of new programs.
-Step: TypeAlias = tuple[str | None, Callable[[Machine], Any] | int | float]
+type Step = tuple[str | None, Callable[[Machine], Any] | int | float]
 NOTHING: Step = (None, lambda machine: None)  # a blank line or a comment
 
 LINES: dict[str, Step] = {}  # known steps of one line that no later line can continue
@@ -230,7 +230,7 @@ def _keep(step: Step, text: str, *, known: dict[str, Step], limit: int) -> None:
     known[text] = step
 
 
-Status: TypeAlias = Literal["value", "error", "timeout"]
+type Status = Literal["value", "error", "timeout"]
 
 # Everything that a wrong program raises in Python, and that Python's parser raises for its text
 _ERRORS = (Stopped, ArithmeticError, LookupError, MemoryError, RecursionError, SyntaxError, TypeError, ValueError)

@@ -8,7 +8,7 @@ import ast
 import contextlib
 import math
 from collections.abc import Callable, Generator, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from quorum.programs.library import (
     BUILTINS,
@@ -24,8 +24,6 @@ from quorum.programs.library import (
     sequence,
 )
 from quorum.programs.machine import Expression, Frame, Machine, Scalar, Stopped, Value, check_name
-
-Entry = TypeVar("Entry")
 
 _MAX_LOOPS = 4  # in one comprehension; each is a generator inside another
 
@@ -60,7 +58,7 @@ def compile_expression(node: ast.expr, scope: Frame) -> Expression:
     return supported(_COMPILERS, node)(node, scope)
 
 
-def supported(table: Mapping[Any, Entry], node: ast.AST) -> Entry:
+def supported[Entry](table: Mapping[Any, Entry], node: ast.AST) -> Entry:
     """The entry for a kind of node. Raises Stopped if there is none, because then it is outside the language."""
     if type(node) not in table:
         raise Stopped(f"{type(node).__name__} is not in the language")
@@ -227,9 +225,7 @@ def _list_comprehension(node: ast.ListComp, scope: Frame) -> Expression:
     return lambda machine: list(generate(machine))
 
 
-def _generator(
-    node: ast.ListComp | ast.GeneratorExp, scope: Frame
-) -> Callable[[Machine], Generator[Scalar, None, None]]:
+def _generator(node: ast.ListComp | ast.GeneratorExp, scope: Frame) -> Callable[[Machine], Generator[Scalar]]:
     """Compile a comprehension to a generator of its elements. Each element costs one step."""
     if any(clause.is_async or not isinstance(clause.target, ast.Name) for clause in node.generators):
         raise Stopped("only one name can be between `for` and `in`")
@@ -243,7 +239,7 @@ def _generator(
         clauses.append((scope.hidden[clause.target.id], iterable, tests))  # type: ignore[attr-defined]
     element = compile_expression(node.elt, scope)
 
-    def generate(machine: Machine, level: int = 0) -> Generator[Scalar, None, None]:
+    def generate(machine: Machine, level: int = 0) -> Generator[Scalar]:
         if level == len(clauses):
             machine.reserve(1)
             yield scalar(element(machine))

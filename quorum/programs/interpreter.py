@@ -95,7 +95,7 @@ class Interpreter:
                 self.idle_bytes = process.memory_bytes()
             except TimeoutError:
                 self.restart(f"The call took over {self._shared.call_s:g} seconds, and could not be interrupted.")
-            except (OSError, ValueError, RecursionError):
+            except OSError, ValueError, RecursionError:
                 self.restart("The code ended or broke the interpreter.")
             self._shared.make_room()
         notes, self._notes = self._notes, []

@@ -9,11 +9,11 @@ of a result, the size is estimated before anything is computed.
 
 import math
 from collections.abc import Callable
-from typing import Any, TypeAlias
+from typing import Any
 
 from quorum.programs.machine import MAX_BITS, MAX_ELEMENTS, TOO_LARGE, Machine, Stopped, Value
 
-Operator: TypeAlias = Callable[[Machine, Any, Any], Any]  # operands are checked at run time
+type Operator = Callable[[Machine, Any, Any], Any]  # operands are checked at run time
 
 _SMALL = 1 << 128  # products of smaller integers need no size check
 _NUMBERS = (int, float, bool)
@@ -159,7 +159,7 @@ OPERATORS: dict[str, Operator] = {
 }
 
 
-Library: TypeAlias = Callable[..., Any]
+type Library = Callable[..., Any]
 
 _MAX_FACTORIAL = 600  # 537! already has more than MAX_BITS bits
 _MAX_DECIMALS = 1300  # for `round`; no integer or float has more digits

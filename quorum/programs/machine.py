@@ -7,7 +7,6 @@ are checked before anything is computed.
 import ast
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
-from typing import TypeAlias
 
 # Source, checked before it is parsed
 MAX_CHARACTERS = 8192
@@ -91,9 +90,9 @@ def check_name(name: str) -> str:
     return name
 
 
-Scalar: TypeAlias = int | float | str | None  # bool is an int
+type Scalar = int | float | str | None  # bool is an int
 # Lists are flat and never change, so two names for one list behave like two lists
-Value: TypeAlias = Scalar | list[Scalar] | tuple[Scalar, ...] | range
+type Value = Scalar | list[Scalar] | tuple[Scalar, ...] | range
 
 
 class Machine:
@@ -146,9 +145,9 @@ class Machine:
         return result
 
 
-Expression: TypeAlias = Callable[[Machine], Value]
-Signal: TypeAlias = str | None  # "break", "continue", "return", or None
-Statement: TypeAlias = Callable[[Machine], Signal]
+type Expression = Callable[[Machine], Value]
+type Signal = str | None  # "break", "continue", "return", or None
+type Statement = Callable[[Machine], Signal]
 
 
 @dataclass(frozen=True, slots=True)

@@ -178,7 +178,7 @@ def _parsed(step: str) -> list[ast.stmt] | None:
     """The statements of a step; None if it is not Python."""
     try:
         return parse(step)
-    except (Stopped, SyntaxError, ValueError, MemoryError, RecursionError):
+    except Stopped, SyntaxError, ValueError, MemoryError, RecursionError:
         return None
 
 

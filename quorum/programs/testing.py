@@ -162,7 +162,7 @@ def _run(job: dict[str, Any], *, cpu_s: int, memory_bytes: int) -> dict[str, Any
         output, _ = caller.communicate(json.dumps(job).encode(), timeout=WALL_FACTOR * cpu_s)
         found: dict[str, Any] = json.loads(output)
         is_killed = ENDED in found.values() and program.wait(timeout=cpu_s) == KILLED
-    except (subprocess.TimeoutExpired, ValueError):  # without a result, the tests themselves were killed
+    except subprocess.TimeoutExpired, ValueError:  # without a result, the tests themselves were killed
         return None
     finally:
         for process in (program, caller):

@@ -6,14 +6,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 from quorum.errors import InputError, QuorumError, Unavailable
 from quorum.runs.shards import ShardedFile, Shards
 from quorum.runs.threads import RequestThreads
 from quorum.samples.rows import Row
 
-Item = TypeVar("Item")
 Chunk = tuple[int, int]  # (number from 0, number of chunks)
 
 PAUSES_S = (5.0, 15.0, 60.0, 120.0, 300.0)  # between attempts to reach an engine that has answered before
@@ -24,7 +23,7 @@ ITEMS_AT_A_TIME = 16
 class Backend(Protocol):
     """Runs work on items, in this process or in others, in any order."""
 
-    def __call__(self, work: Callable[[Item], None], items: Iterable[Item], /) -> Iterator[tuple[Item, bool]]:
+    def __call__[Item](self, work: Callable[[Item], None], items: Iterable[Item], /) -> Iterator[tuple[Item, bool]]:
         """Yield each item when it is done, with False if it killed its worker three times.
 
         All backends except `here` pickle the work and the items.
@@ -32,14 +31,14 @@ class Backend(Protocol):
         ...
 
 
-def here(work: Callable[[Item], None], items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:
+def here[Item](work: Callable[[Item], None], items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:
     """The backend that works in this process, item by item."""
     for item in items:
         work(item)
         yield item, True
 
 
-def in_threads(work: Callable[[Item], None], items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:
+def in_threads[Item](work: Callable[[Item], None], items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:
     """The backend for models on servers: works on several items at a time, so that a server is never idle.
 
     If a server becomes unavailable, no further item starts, and those under way end before the error is raised.
@@ -65,7 +64,7 @@ def in_threads(work: Callable[[Item], None], items: Iterable[Item]) -> Iterator[
 
 
 @dataclass(frozen=True, slots=True)
-class RowBatch(Generic[Item]):
+class RowBatch[Item]:
     """The unit of work: one worker handles it, and a crash loses at most this much, or nothing with a journal.
 
     Attributes:
@@ -83,7 +82,7 @@ class RowBatch(Generic[Item]):
         return len(rows) > 0 and self.num_rows in (None, len(rows))
 
 
-def make_rows(
+def make_rows[Item](
     output: Path,
     items: Sequence[Item],
     make: Callable[..., Sequence[Row]],
@@ -184,7 +183,7 @@ def make_rows(
     return True
 
 
-def chunk_of(items: Sequence[Item], chunk: Chunk | None) -> Sequence[Item]:
+def chunk_of[Item](items: Sequence[Item], chunk: Chunk | None) -> Sequence[Item]:
     """The items of one chunk; all items if `chunk` is None.
 
     Raises:
@@ -203,7 +202,7 @@ def chunk_size(num_items: int, chunk: Chunk | None, *, per_batch: int) -> int:
     return sum(min(per_batch, num_items - start) for start in chunk_of(range(0, num_items, per_batch), chunk))
 
 
-def _with_retries(
+def _with_retries[Item](
     work: Callable[[RowBatch[Item]], None],
     batches: Sequence[RowBatch[Item]],
     backend: Backend,
@@ -231,7 +230,7 @@ def _with_retries(
             time.sleep(pause_s)
 
 
-def _make_shard(
+def _make_shard[Item](
     shards: Shards,
     make: Callable[..., Sequence[Row]],
     keeps_rows: bool,
@@ -246,7 +245,7 @@ def _make_shard(
         journal.remove()
 
 
-def _rows_of(batch: RowBatch[Item], shards: Shards) -> list[Row]:
+def _rows_of[Item](batch: RowBatch[Item], shards: Shards) -> list[Row]:
     """The rows that a worker has just written."""
     rows = shards.rows(batch.shard)
     if not batch.accepts(rows):
@@ -263,7 +262,7 @@ def _call_each(on_row: Callable[[Row], None], rows: Sequence[Row]) -> None:
         on_row(row)
 
 
-def _describe_failed(failed: Sequence[RowBatch[Item]]) -> str:
+def _describe_failed[Item](failed: Sequence[RowBatch[Item]]) -> str:
     """The message about batches that killed their workers, with the ids of their first and last items."""
     spans = "; ".join(_span(batch.items) for batch in failed[:MOST_NAMED])
     more = f"; and {len(failed) - MOST_NAMED:,} more" if len(failed) > MOST_NAMED else ""

@@ -139,5 +139,5 @@ def _read_record(path: Path) -> tuple[str | None, list[str]]:
     try:
         record = json.loads(_record_of(path).read_bytes())
         return record["command"], list(record["sha256"])
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None, []

@@ -13,15 +13,12 @@ from multiprocessing import connection
 from multiprocessing.connection import Connection
 from pathlib import Path
 from types import TracebackType
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Self
 
 from quorum.errors import QuorumError
 from quorum.runs.children import THREADS, function_child
 from quorum.runs.gpus import VISIBLE, gpus_of_worker
 from quorum.runs.supervisor import StartFailed, Supervisor
-
-Item = TypeVar("Item")
-Result = TypeVar("Result")
 
 PENDING_PER_WORKER = 4  # enough to keep a worker busy, few enough to bound the memory of a long stream
 MOST_DEATHS = 3  # workers that one item may kill before the pool gives up on it
@@ -31,7 +28,7 @@ _RANK = re.compile(r"(LOCAL_|GROUP_|ROLE_)?(RANK|WORLD_SIZE)$|MASTER_(ADDR|PORT)
 CGROUP = Path("/sys/fs/cgroup")
 _QUOTA_FILES = (("cpu.max",), ("cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us"))  # of cgroups 2 and 1
 
-_Numbered = tuple[int, Item]
+type _Numbered[Item] = tuple[int, Item]
 
 
 def num_workers() -> int:
@@ -85,7 +82,7 @@ class Pool:
         self.takes_part = False  # whether this process is one of the workers
         self.most_waiting = PENDING_PER_WORKER * workers
 
-    def map(
+    def map[Item, Result](
         self, function: Callable[[Item], Result], items: Iterable[Item], *, alone_s: float = 0.0
     ) -> Iterator[Result]:
         """Apply a function to a stream of items, and yield the results in order.
@@ -122,7 +119,7 @@ class Pool:
                 num_yielded += 1
                 yield ready
 
-    def each(self, work: Callable[[Item], None], items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:
+    def each[Item](self, work: Callable[[Item], None], items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:
         """A `quorum.runs.batches.Backend`: yields each item when it is done, in any order.
 
         Even a single worker is a separate process.
@@ -183,7 +180,7 @@ class Pool:
             worker.stop()
 
 
-class _Run(Generic[Item, Result]):
+class _Run[Item, Result]:
     """One pass of a function over a stream of items."""
 
     def __init__(
@@ -243,7 +240,7 @@ class _Run(Generic[Item, Result]):
         assert item is not None
         try:
             answer = worker.supervisor.pipe.recv()
-        except (EOFError, OSError):  # a worker that dies while sending leaves half a message
+        except EOFError, OSError:  # a worker that dies while sending leaves half a message
             if worker.supervisor.has_started:
                 self._deaths[item[0]] += 1
             worker.item = None

@@ -14,14 +14,12 @@ from functools import cache
 from multiprocessing import connection
 from multiprocessing.connection import Connection
 from multiprocessing.process import BaseProcess
-from typing import Any, TypeVar
+from typing import Any
 
 from quorum.errors import QuorumError
 from quorum.runs.children import THREADS, start_child
 from quorum.runs.pool import num_workers
 from quorum.runs.supervisor import describe_exit
-
-Result = TypeVar("Result")
 
 LOOPBACK = "127.0.0.1"
 MAX_WAIT = timedelta(days=365)  # for the first process, which may sample for days. If it fails, the launcher ends all
@@ -64,7 +62,7 @@ def wait_for_all(message: str = "") -> str:
     return received
 
 
-def run_on_ranks(work: Callable[[], Result], *, num_ranks: int) -> Result:
+def run_on_ranks[Result](work: Callable[[], Result], *, num_ranks: int) -> Result:
     """Call a function in new processes that can form a process group, and return the result of the first one.
 
     If one of them fails, the others are killed at once, and its error is raised here.
@@ -116,7 +114,7 @@ def _results(children: Sequence[tuple[BaseProcess, Connection]]) -> Mapping[int,
             assert isinstance(pipe, Connection)
             try:
                 answer = pipe.recv()
-            except (EOFError, OSError):  # the cause of any error that the others have now
+            except EOFError, OSError:  # the cause of any error that the others have now
                 raise _death(children[waiting[pipe]][0]) from None
             if answer is not None and answer[0]:
                 results[waiting[pipe]] = answer[1]

@@ -6,7 +6,7 @@ import pickle
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 import ray
@@ -14,8 +14,6 @@ import ray.data
 
 from quorum.runs.children import portable
 from quorum.runs.pool import MOST_DEATHS
-
-Item = TypeVar("Item")
 
 
 class RayBackend:
@@ -32,7 +30,7 @@ class RayBackend:
         self._workers = workers
         self._use_gpus = use_gpus
 
-    def __call__(self, work: Callable[[Item], None], items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:
+    def __call__[Item](self, work: Callable[[Item], None], items: Iterable[Item]) -> Iterator[tuple[Item, bool]]:
         """Yield each item when it is done, with False if it killed its worker three times."""
         if not ray.is_initialized():
             _connect()

@@ -60,7 +60,7 @@ class Shards:
         try:
             lines = (self.folder / name).read_bytes().splitlines(keepends=True)
             return [Row.model_validate_json(line) for line in lines] if lines[-1:] and lines[-1].endswith(b"\n") else []
-        except (FileNotFoundError, ValueError):
+        except FileNotFoundError, ValueError:
             return []
 
     def journal(self, name: str) -> "Journal":

@@ -108,7 +108,7 @@ class Supervisor:
         if not self.has_started and self.pipe.poll(wait_s):
             try:
                 self.pipe.recv_bytes()
-            except (EOFError, OSError):
+            except EOFError, OSError:
                 self.lost()
             else:
                 self.confirm()

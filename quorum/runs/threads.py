@@ -6,10 +6,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from functools import partial
 from queue import Empty, SimpleQueue
-from typing import TypeVar
 
-Item = TypeVar("Item")
-Result = TypeVar("Result")
 LOOK_UP_S = 1.0  # an interrupt that comes just before a thread starts to wait does not wake it
 
 
@@ -28,13 +25,13 @@ class RequestThreads:
         self._waiting: deque[Callable[[], None]] = deque()
         self._lock = threading.Lock()
 
-    def map(
+    def map[Item, Result](
         self,
         function: Callable[[Item], Result],
         items: Sequence[Item],
         *,
         is_over: Callable[[], bool] = lambda: False,
-    ) -> Generator[tuple[int, Result], None, None]:
+    ) -> Generator[tuple[int, Result]]:
         """Call a function on each item, and yield (index of the item, result) as results arrive.
 
         If the function raises, the error is raised here. After an error, an interrupt, or when the caller stops
@@ -85,7 +82,7 @@ class RequestThreads:
             call()
 
 
-def in_order(results: Iterable[tuple[int, Result]]) -> Iterator[Result]:
+def in_order[Result](results: Iterable[tuple[int, Result]]) -> Iterator[Result]:
     """Yield numbered results in the order of their numbers, each as soon as it and all earlier ones have arrived."""
     waiting: dict[int, Result] = {}
     num_yielded = 0
@@ -96,7 +93,7 @@ def in_order(results: Iterable[tuple[int, Result]]) -> Iterator[Result]:
             num_yielded += 1
 
 
-def outcome_of(function: Callable[[Item], Result], item: Item) -> "Future[Result]":
+def outcome_of[Item, Result](function: Callable[[Item], Result], item: Item) -> "Future[Result]":
     """The result of a call, or its error, to hand to another thread."""
     outcome: Future[Result] = Future()
     try:

@@ -12,7 +12,7 @@ import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import BinaryIO, TypeVar
+from typing import BinaryIO
 
 from quorum.samples.read import json_of
 from quorum.samples.rows import ReadCounts, ReadOptions, Row
@@ -25,7 +25,6 @@ UNPACKED = 6  # estimated bytes of rows per byte of gzip or Parquet
 RECORD = "spread.json"  # written when all rows are in the buckets
 LONG_TEXT = 2_000  # characters; JSON takes longer to write and read such a text than the grader to find its answer
 _NEXT, _NEWLINE = b"\xfe", b"\xff"  # bytes that UTF-8 never has
-Place = TypeVar("Place")
 Placed = tuple[Row, tuple[Path, int]]  # a row with its file and line
 
 
@@ -67,7 +66,7 @@ def merged(runs: Iterable[Iterable[bytes]]) -> Iterator[bytes]:
     return (line for _, line in heapq.merge(*(map(numbered, run) for run in runs)))
 
 
-def read_first(rows: Iterator[tuple[Row, Place]]) -> tuple[list[tuple[Row, Place]], bool]:
+def read_first[Place](rows: Iterator[tuple[Row, Place]]) -> tuple[list[tuple[Row, Place]], bool]:
     """Read as many rows as fit into a bucket. Return them, and whether no rows are left."""
     first: list[tuple[Row, Place]] = []
     num_bytes = 0
@@ -180,6 +179,6 @@ def _read_record(record: Path) -> Buckets | None:
         sources, counts = tuple(map(Path, fields["sources"])), ReadCounts(**fields["counts"])
         buckets = Buckets(record.parent, sources, tuple(fields["num_bytes"]), counts)
         is_intact = buckets.num_bytes == tuple(path.stat().st_size for path in buckets.paths)
-    except (FileNotFoundError, ValueError, KeyError):  # a copy lost a bucket, or an earlier version wrote the record
+    except FileNotFoundError, ValueError, KeyError:  # a copy lost a bucket, or an earlier version wrote the record
         return None
     return buckets if is_intact else None

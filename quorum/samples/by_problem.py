@@ -12,7 +12,7 @@ from functools import partial
 from operator import itemgetter
 from pathlib import Path
 from types import TracebackType
-from typing import BinaryIO, Protocol, Self, TypeVar
+from typing import BinaryIO, Protocol, Self
 
 from pydantic import TypeAdapter
 
@@ -25,7 +25,6 @@ UNIT_BYTES = 2**20  # of rows that are worked on together
 READ_BYTES = 2**14
 
 Work = Callable[[list[Row]], Iterable[tuple[int, list[Row]]]]
-Item = TypeVar("Item")
 _ROWS = TypeAdapter(list[Row])
 
 
@@ -109,7 +108,7 @@ def _grouped(rows: list[Row]) -> Iterator[tuple[int, list[Row]]]:
     yield from problems.values()
 
 
-def first_problems(items: Iterable[Item], limit: int, *, problem_id: Callable[[Item], str]) -> Iterator[Item]:
+def first_problems[Item](items: Iterable[Item], limit: int, *, problem_id: Callable[[Item], str]) -> Iterator[Item]:
     """The rows of the first `limit` problems. Reads all rows, because those of a problem may be far apart."""
     ids: set[str] = set()
     for item in items:

@@ -114,13 +114,10 @@ def _write_delimited(records: Iterable[dict[str, Any]], columns: list[str], file
     text = io.TextIOWrapper(file, encoding="utf-8", newline="", write_through=True)
     try:
         write = csv.writer(text, delimiter=delimiter, lineterminator="\n").writerow
-        # Before Python 3.13, a carriage return in a text is not quoted.
-        write_quoted = csv.writer(text, delimiter=delimiter, lineterminator="\n", quoting=csv.QUOTE_ALL).writerow
         write(map(cell_of, columns))
         number = 0
         for record in records:
-            cells = [cell_of(record.get(column)) for column in columns]
-            (write_quoted if any("\r" in cell for cell in cells) else write)(cells)
+            write(cell_of(record.get(column)) for column in columns)
             number += 1
         return number
     finally:

@@ -240,7 +240,7 @@ class Row(BaseModel):
             return None
         try:
             return float(value) if math.isfinite(float(value)) else None
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             return None
 
     def to_json(self) -> str:

@@ -41,7 +41,7 @@ def fields_in(text: str) -> dict[str, Any]:
         return tags
     try:
         value = parse_json(fenced[1] if (fenced := _FENCED.fullmatch(text)) else text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return {}
     return value if isinstance(value, dict) else {}
 

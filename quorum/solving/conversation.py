@@ -97,7 +97,7 @@ class ChatVote:
             return silent
         try:
             voter = self._structured(candidate, completion) if is_structured else self._written(candidate)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return silent
         self._tools[candidate.sample] = tuple(sorted(call.name for call in completion.tool_calls))
         return voter

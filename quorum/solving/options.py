@@ -6,7 +6,7 @@ them on by name, as does `ProblemSolverConfig.of`. `tests/end_to_end/test_option
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
-from typing import Annotated, Any, Self, TypeVar
+from typing import Annotated, Any, Self
 
 from pydantic import NonNegativeInt, PositiveInt
 
@@ -22,10 +22,9 @@ from quorum.types import Solutions
 NONE = "none"  # turns an evaluator or a stopping rule off, whereas None means the default
 Risk = Annotated[float, "between 0 and 1"]
 StrategyName = Annotated[str, "see `selector_names`"]
-Value = TypeVar("Value")
 
 
-def option(default: Value, group: str, help: str, **flag: Any) -> Value:
+def option[Value](default: Value, group: str, help: str, **flag: Any) -> Value:
     """An option with a flag in this group of `--help`. `flag` has further arguments for argparse."""
     return field(default=default, metadata={"group": group, "flag": {"help": help, **flag}})
 

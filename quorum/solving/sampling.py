@@ -172,7 +172,7 @@ class Sampling:
         reason = monitor.reason
         return reason if reason == "budget" or any(c.finish_reason != "error" for c in counted) else None
 
-    def _draw(self, samples: range, slots: Slots | None = None) -> Generator[Completion, None, None]:
+    def _draw(self, samples: range, slots: Slots | None = None) -> Generator[Completion]:
         wanted = [i for i in samples if i not in self.completions]
         yield from (self._drawn_before[i] for i in wanted if i in self._drawn_before)
         missing = tuple(i for i in wanted if i not in self._drawn_before)
@@ -180,7 +180,7 @@ class Sampling:
             seeds = tuple(self._request.seeds[i] for i in missing)
             yield from self._arriving([replace(self._request, seeds=seeds, samples=missing, slots=slots)])
 
-    def _arriving(self, requests: Sequence[Request]) -> Generator[Completion, None, None]:
+    def _arriving(self, requests: Sequence[Request]) -> Generator[Completion]:
         """Completions and pieces of text have the numbers of their samples."""
         if (on_text := self._request.on_text) is not None:
             requests = [replace(one, on_text=partial(_numbered, on_text, one.samples)) for one in requests]

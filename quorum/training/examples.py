@@ -14,7 +14,6 @@ import random
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TypeVar
 
 import numpy as np
 import numpy.typing as npt
@@ -175,7 +174,6 @@ def _collate(examples: Examples, bins: Sequence[Sequence[int]], width_multiple: 
     )
 
 
-T = TypeVar("T")
 WINDOW_STEPS = 32  # examples are grouped by length within windows of about this many steps
 
 EpochSteps = Callable[[int], list[list[int]]]
@@ -260,7 +258,7 @@ def _windows(order: Sequence[int], lengths: Sequence[int], tokens: int) -> Itera
         yield window
 
 
-def _shuffled(items: Sequence[T], key: str) -> list[T]:
+def _shuffled[T](items: Sequence[T], key: str) -> list[T]:
     shuffled = list(items)
     random.Random(key).shuffle(shuffled)
     return shuffled

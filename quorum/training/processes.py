@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 import torch
 from torch import Tensor, distributed
@@ -20,8 +20,6 @@ from quorum.training.settings import Precision
 
 MAX_WAIT = timedelta(days=7)  # for work of one process, such as an export. It ends at once if that process dies.
 MAX_GPU_WAIT = timedelta(hours=2)  # the longest wait on GPUs is for the first process to read sharded weights
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -83,7 +81,7 @@ class Process:
         distributed.all_gather(parts, torch.frombuffer(padded, dtype=torch.uint8), group=_cpu_group())
         return [json.loads(part.numpy().tobytes()) for part in parts]
 
-    def map(self, work: Callable[[Sequence[T]], Sequence[Any]], items: Sequence[T]) -> list[Any]:
+    def map[T](self, work: Callable[[Sequence[T]], Sequence[Any]], items: Sequence[T]) -> list[Any]:
         """Share items among the processes, and return all results in order.
 
         Args:

@@ -24,7 +24,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from types import TracebackType
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import torch
 from pydantic import BaseModel, ConfigDict
@@ -43,9 +43,6 @@ from quorum.training.settings import MEMORY_SETTINGS, TrainingRecipe
 
 NUM_KEPT = 2
 _PREFIX, _STATE = "step-", "state.json"
-
-Recipe = TypeVar("Recipe", bound=BaseModel)
-Run = TypeVar("Run")
 
 
 class TrainingState(BaseModel):
@@ -132,7 +129,7 @@ class RunFolder:
         self.states = path / "states"
 
 
-def run_training(
+def run_training[Recipe: BaseModel, Run](
     recipe: Recipe,
     folder: Path,
     *,
@@ -388,7 +385,7 @@ class TrainingLog:
                 if line.endswith(b"\n") and (values := json.loads(line))["step"] <= self._first_step:
                     kept.append(line)
                     self._written.add((values["step"], frozenset(values)))
-            except (ValueError, KeyError, TypeError):
+            except ValueError, KeyError, TypeError:
                 continue
         with atomic_file(self._folder.metrics) as file:
             file.writelines(kept)

@@ -181,7 +181,7 @@ class RerankBucket:
                 fields = json.loads(shard.readline())
             fields["caveats"]  # missing in an earlier version's
             return _summary(fields)
-        except (FileNotFoundError, ValueError, KeyError, TypeError):
+        except FileNotFoundError, ValueError, KeyError, TypeError:
             return None
 
 

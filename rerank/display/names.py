@@ -1,7 +1,7 @@
 """What metrics are called in tables, figures and sentences. Each strategy has its name in its entry."""
 
 from collections.abc import Sequence
-from typing import NamedTuple, Protocol, TypeVar
+from typing import NamedTuple, Protocol
 
 from quorum.reranking.selector import SELECTORS
 from quorum.reranking.strategies import RERANKER as RERANKER
@@ -70,10 +70,7 @@ class MetricName(NamedTuple):
     k: int | None = None
 
 
-NamedT = TypeVar("NamedT", bound=Named)
-
-
-def listed(metrics: Sequence[NamedT], chosen: Sequence[str] | None = None) -> list[NamedT]:
+def listed[NamedT: Named](metrics: Sequence[NamedT], chosen: Sequence[str] | None = None) -> list[NamedT]:
     """The metrics for a table, without those that repeat others; or those with the chosen names, in that order.
 
     With K at least n, every cluster or sample takes part, as without K. First@1 measures the same as Pass@1, with one

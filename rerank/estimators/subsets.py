@@ -8,7 +8,7 @@ Shapes: R subsets, S samples in each, C clusters (of the subset with most), M me
 
 from collections.abc import Sequence
 from functools import cached_property
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -19,7 +19,6 @@ from quorum.reranking.strategies import STRATEGIES, VOTE, Strategy, Weight, plai
 from quorum.types import FloatArray
 
 ABSENT = -1  # below every key
-Value = TypeVar("Value", bound=np.generic)
 
 
 class Measure(NamedTuple):
@@ -93,7 +92,7 @@ class Subsets:
         """(R, 1)."""
         return self._drawn([np.full(ballot.num_samples, ballot.is_softmax) for ballot in self._ballots])[:, :1]
 
-    def _drawn(self, values: Sequence[npt.NDArray[Value]]) -> npt.NDArray[Value]:
+    def _drawn[Value: np.generic](self, values: Sequence[npt.NDArray[Value]]) -> npt.NDArray[Value]:
         """Look up the drawn samples in an array per problem."""
         drawn: npt.NDArray[Value] = np.concatenate(values)[self._samples_RS]
         return drawn

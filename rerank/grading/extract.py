@@ -4,7 +4,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache, partial
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from quorum.answers import Reading
 from quorum.answers.policy import Policy
@@ -54,7 +54,8 @@ class GradingOptions(ReadOptions):
         has_references: bool = False,
     ) -> "GradingOptions":
         has_own_rules = policy != Policy() or bool(judge) or re_extract or not last_number
-        return cls(**vars(options) | {"need_answers": not has_references, "has_own_rules": has_own_rules})
+        own: dict[str, Any] = {"need_answers": not has_references, "has_own_rules": has_own_rules}
+        return cls(**vars(options) | own)
 
     @property
     def grades_as_tried(self) -> bool:

@@ -5,7 +5,6 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
-from typing import TypeVar
 
 from quorum.answers import Grouping, as_asked, group
 from quorum.answers.comparing.asked import as_graded
@@ -55,9 +54,6 @@ def group_answers(problem: tuple[str, tuple[str | None, ...], str | None], *, po
     # A copy from the question is wrong, but its cluster is shown with a finished answer if it has one.
     shown = [None if to_grade.get(answer) == COPY else grade for answer, grade in zip(answers, grades, strict=True)]
     return Grouping(labels, next(iter(_correct_by_given_grades(labels, shown)[0]), None), graded.num_unknown, grades)
-
-
-Value = TypeVar("Value")
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,7 +134,7 @@ class GradedProblem:
     def with_only(self, places: Sequence[int]) -> "GradedProblem":
         """The problem with the candidates at these places. Clusters keep their numbers."""
 
-        def kept(values: tuple[Value, ...]) -> tuple[Value, ...]:
+        def kept[Value](values: tuple[Value, ...]) -> tuple[Value, ...]:
             return tuple(values[place] for place in places) if values else ()
 
         return replace(

@@ -2,14 +2,10 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Generic, TypeVar
-
-InputT = TypeVar("InputT")
-ValueT = TypeVar("ValueT")
 
 
 @dataclass(frozen=True, slots=True)
-class Feature(Generic[InputT, ValueT]):
+class Feature[InputT, ValueT]:
     """One entry of a table of features.
 
     Files store weights by name. So to change what a feature measures, add a new one and retire the old one.

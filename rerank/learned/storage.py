@@ -80,7 +80,7 @@ def read_reranker(path: Path) -> StoredReranker:
         return _reranker(fields)
     except ValueError as error:
         raise InputError(f"{path}: {error}. {remedy}") from None
-    except (KeyError, TypeError, AttributeError, OverflowError):
+    except KeyError, TypeError, AttributeError, OverflowError:
         raise InputError(f"{path} is damaged: a field is missing or has the wrong type. {remedy}") from None
 
 
@@ -140,7 +140,7 @@ def _old_scope(learned_from: Mapping[str, Any]) -> Scope:
 def _gain(fields: Any) -> Gain | None:
     try:
         return Gain(**{name: value and value + 0 for name, value in fields.items()})
-    except (TypeError, AttributeError):
+    except TypeError, AttributeError:
         return None
 
 

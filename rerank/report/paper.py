@@ -93,7 +93,7 @@ def _curves_csv(curves: Iterable[tuple[str, Curve]]) -> str:
 def _steps_csv(lines: Sequence[Line]) -> str:
     rows: list[Sequence[object]] = [("name", "step", "value", "low", "high")]
     for line in lines:
-        bands = line.band or [(None, None)] * len(line.points)
+        bands: Sequence[tuple[float | None, float | None]] = line.band or [(None, None)] * len(line.points)
         rows += [(line.label, *point, *band) for point, band in zip(line.points, bands, strict=True)]
     return _csv(rows)
 

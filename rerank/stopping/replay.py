@@ -134,7 +134,7 @@ def stops_of(orders: Sequence["OrderedSamples"], rules: Sequence[StopRule], stra
     stops = first_stops(rules, clusters, np.nan_to_num(votes), can_lead)
     for i in np.flatnonzero((np.isnan(votes) & (clusters > 0)).any(axis=1)):  # only the monitor knows missing scores
         for rule, own in zip(rules, stops, strict=True):
-            own[i] = orders[i].stop(rule)
+            own[i] = orders[int(i)].stop(rule)
     return stops
 
 

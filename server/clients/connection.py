@@ -4,7 +4,7 @@ import asyncio
 import json
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import aclosing
-from typing import Any, NamedTuple, TypeVar, cast
+from typing import Any, NamedTuple, cast
 
 from starlette.requests import ClientDisconnect
 from starlette.responses import Response
@@ -92,9 +92,9 @@ class BoundedProtocol(HttpToolsProtocol):
                 timer.cancel()
         super().connection_lost(exc)
 
-    def data_received(self, data: bytes) -> None:
+    def data_received(self, data: bytes | memoryview) -> None:
         if self._in_headers:
-            end = data.find(b"\r\n\r\n")
+            end = bytes(data).find(b"\r\n\r\n")
             self._arrived_bytes += len(data) if end < 0 else end
             if self._arrived_bytes > MAX_HEADER_BYTES:
                 self._refuse_headers()
@@ -176,7 +176,6 @@ class BoundedProtocol(HttpToolsProtocol):
 
 
 KEEP_ALIVE = b": keep-alive\n\n"
-T = TypeVar("T")
 
 
 def event_bytes(number: int, event: str, fields: Mapping[str, Any]) -> bytes:
@@ -184,7 +183,7 @@ def event_bytes(number: int, event: str, fields: Mapping[str, Any]) -> bytes:
     return f"id: {number}\nevent: {event}\ndata: {json.dumps(fields)}\n\n".encode()
 
 
-async def unless_disconnected(receive: Receive, work: Awaitable[T]) -> T:
+async def unless_disconnected[T](receive: Receive, work: Awaitable[T]) -> T:
     """Wait for some work, but cancel it if the client disconnects. The request's body must have been read.
 
     Raises:
@@ -215,7 +214,7 @@ class EventStream(Response):
 
     media_type = "text/event-stream"
 
-    def __init__(self, parts: AsyncGenerator[bytes, None]) -> None:
+    def __init__(self, parts: AsyncGenerator[bytes]) -> None:
         super().__init__(headers={"cache-control": "no-store", "x-accel-buffering": "no"})
         del self.headers["content-length"]
         self._parts = parts

@@ -38,8 +38,8 @@ class HistoryAccess:
         if scheme.lower() == "bearer" and hmac.compare_digest(given.strip().encode(), self.token.encode()):
             return
         client, server = request.scope.get("client"), request.scope.get("server")
-        is_direct = client and server and not any(name in request.headers for name in _OF_PROXIES)
-        if not is_direct or not await asyncio.to_thread(is_own_socket, client, server):
+        is_proxied = any(name in request.headers for name in _OF_PROXIES)
+        if is_proxied or not (client and server and await asyncio.to_thread(is_own_socket, client, server)):
             raise HTTPException(403, REFUSAL)
 
 

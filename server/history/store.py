@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import sqlalchemy as sql
 from sqlalchemy import URL, Connection, Engine, event
@@ -39,7 +39,6 @@ CURSOR = re.compile(r"^([0-9a-f]{1,14})\.([A-Za-z0-9_-]{1,32})$")
 _DRIVERS = {"sqlite": "sqlite", "postgresql": "postgresql+psycopg", "postgres": "postgresql+psycopg"}
 _UNSTORABLE = re.compile("[\0\ud800-\udfff]")
 _LOG = logging.getLogger("quorum.history")
-T = TypeVar("T")
 
 
 def now_us() -> int:
@@ -248,7 +247,7 @@ class SolveHistory:
         purge(self._engine, now_us=now_us(), max_age_days=settings.max_age_days, max_solves=settings.max_solves)
         self._purge_at = time.monotonic() + IDLE_PURGE_S
 
-    async def _ask(self, work: Callable[[], T]) -> T:
+    async def _ask[T](self, work: Callable[[], T]) -> T:
         if self._closed.is_set() or not self._room.acquire(blocking=False):
             raise Unavailable("The history is busy.")
         future = self._thread.submit(work)

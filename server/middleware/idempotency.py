@@ -60,7 +60,7 @@ class Idempotency:
         kept = self._kept[name] = _Kept(body_hash, time.monotonic())
         try:
             response = await respond()
-        except (Exception, asyncio.CancelledError):
+        except Exception, asyncio.CancelledError:
             self._kept.pop(name, None)
             raise
         if type(response) is not Response or response.status_code != 200 or len(response.body) > MAX_RESPONSE:

@@ -240,7 +240,9 @@ def _is_quick(body: RerankRequest) -> bool:
 
 async def _sort_by_score(service: Service, request: Request, body: TeiRerankRequest) -> Response:
     scored = await service.score(request, [{"question": body.query, "solutions": body.texts}])
-    rows = [{"index": i, "score": score} for i, score in enumerate(_with_neutral(scored["scores"]))]
+    rows: list[dict[str, Any]] = [
+        {"index": i, "score": score} for i, score in enumerate(_with_neutral(scored["scores"]))
+    ]
     if body.return_text:
         rows = [{**row, "text": text} for row, text in zip(rows, body.texts, strict=True)]
     return json_response(sorted(rows, key=lambda row: -row["score"]))
@@ -307,7 +309,7 @@ async def score(request: Request, body: ScoreRequest) -> Response:
 async def get_reward(request: Request, body: RewardRequest) -> Response:
     """The same scores in the format of OpenRLHF's `--remote_rm_url`. The reward is 0 if a text cannot be scored."""
     prompts = [None] * len(body.query) if body.prompts is None else body.prompts
-    pairs = list(map(_split, body.query, prompts))
+    pairs = list(map(_split, body.query, prompts, strict=True))
     items = [{"question": question, "solutions": [solution]} for question, solution in pairs]
     scored = await service_of(request).score(request, items)
     return json_response({"rewards": [number or 0.0 for number in scored["scores"]]})

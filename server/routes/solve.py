@@ -157,7 +157,7 @@ class QuestionRun:
                     return fields
         raise AssertionError("the last event is `done`")
 
-    async def events(self, *, keep_alive_s: float | None = None) -> AsyncGenerator[Event, None]:
+    async def events(self, *, keep_alive_s: float | None = None) -> AsyncGenerator[Event]:
         """The events of the solve, ending with `done`.
 
         The first one is `started`: errors before it can still set the response's status. `alive` follows
@@ -322,7 +322,7 @@ async def solve(request: Request, body: SolveRequest) -> Response:
     return json_response(answer if body.return_candidates else without_candidates(answer))
 
 
-async def _stream(run: QuestionRun, *, return_candidates: bool) -> AsyncGenerator[bytes, None]:
+async def _stream(run: QuestionRun, *, return_candidates: bool) -> AsyncGenerator[bytes]:
     """Server-sent events. The first part is empty: errors before it become the response's status."""
     number = 0
     async with aclosing(run.events(keep_alive_s=run.service.settings.keep_alive_s)) as events:

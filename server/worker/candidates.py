@@ -39,7 +39,7 @@ def _scores(evaluator: BaseEvaluator, question: str, solutions: Sequence[str]) -
     """A failure must not pass for a solution that is too long, whose reward is 0."""
     try:
         scores = score_solutions(evaluator, question, solutions)
-    except (EvaluatorFailed, Unavailable):
+    except EvaluatorFailed, Unavailable:
         raise
     except QuorumError as error:
         LOG.error("%s", error)

@@ -11,7 +11,7 @@ from queue import SimpleQueue
 from typing import Any
 
 from quorum.models.base_evaluator import BaseEvaluator
-from quorum.models.evaluator_wrapper import EvaluatorWrapper, Result
+from quorum.models.evaluator_wrapper import EvaluatorWrapper
 from quorum.models.score_checks import LOG
 from quorum.server.worker.jobs import Job
 
@@ -44,7 +44,7 @@ class SharedEvaluator:
         if (job := self._running.get(threading.current_thread())) is not None:
             job.check()
 
-    def run(self, job: Job, work: Callable[[], Result]) -> Result:
+    def run[Result](self, job: Job, work: Callable[[], Result]) -> Result:
         """Wait for some work with the evaluator. Raises JobStopped as soon as the job is cancelled."""
         future, has_ended = Future[Result](), threading.Event()
         future.add_done_callback(lambda _: has_ended.set())
@@ -74,7 +74,7 @@ class SharedEvaluator:
         while threading.current_thread() is self._thread:
             self._call(*self._waiting.get())
 
-    def _call(self, job: Job, work: Callable[[], Result], future: Future[Result]) -> None:
+    def _call[Result](self, job: Job, work: Callable[[], Result], future: Future[Result]) -> None:
         with self._lock:
             self._running[threading.current_thread()] = job
             self._alive_s, self._is_in_model = time.monotonic(), False
@@ -98,7 +98,7 @@ class JobEvaluator(EvaluatorWrapper):
         self._shared, self._job, self.inner = shared, job, shared.evaluator.for_request()
         self.name, self.num_tokens = shared.evaluator.name, 0
 
-    def run(self, call: Callable[[BaseEvaluator], Iterable[Result]]) -> Iterator[Result]:
+    def run[Result](self, call: Callable[[BaseEvaluator], Iterable[Result]]) -> Iterator[Result]:
         def counted() -> list[Result]:
             before = self.inner.num_tokens
             results = list(call(self.inner))

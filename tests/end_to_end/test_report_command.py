@@ -129,7 +129,7 @@ def test_a_file_that_ends_early(tmp_path: Path, capsys: pytest.CaptureFixture[st
     assert main(["report", str(cut), "--skip-bad-rows", "--json"]) == 0
     report = json.loads(capsys.readouterr().out)
     assert report["source"]["num_bad_rows"] == 0
-    assert "cut.jsonl.gz:49: the gzip file ends early; only 48 lines can be read" in report["warnings"][0]
+    assert "cut.jsonl.gz:49: the compressed file ends early; only 48 lines can be read" in report["warnings"][0]
 
 
 def test_a_problem_without_an_expected_answer_can_be_left_out(

@@ -21,7 +21,7 @@ def test_an_old_python_is_named_and_its_environment_replaced(tmp_path):
     environment = {"PATH": str(tmp_path), "HOME": str(tmp_path)}
     done = subprocess.run([SCRIPT, venv], env=environment, capture_output=True, text=True)
     assert done.returncode == 1
-    assert "needs Python 3.11 to 3.14, and python3 is Python 3.9.6" in done.stderr
-    (tmp_path / "python3.12").symlink_to(Path(sys.executable).resolve())
+    assert "needs Python 3.14, and python3 is Python 3.9.6" in done.stderr
+    (tmp_path / "python3.14").symlink_to(Path(sys.executable).resolve())
     subprocess.run([SCRIPT, venv], env=environment, check=True)
     subprocess.run([venv / "bin" / "python", "-c", "import pip, tomllib"], check=True)

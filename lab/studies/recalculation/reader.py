@@ -73,8 +73,8 @@ def with_total(counts: dict[str, Counter[str]]) -> Table:
     total = Counter[str]()
     for one in counts.values():
         total.update(one)
-    rows = (counts | {"all": total}).items()
-    return Table.of({"solutions": name} | {key: f"{value:,}" for key, value in one.items()} for name, one in rows)
+    cells = {name: {key: f"{value:,}" for key, value in one.items()} for name, one in (counts | {"all": total}).items()}
+    return Table.of({"solutions": name} | row for name, row in cells.items())
 
 
 def main() -> None:

@@ -6,7 +6,6 @@ Time is counted in tokens of a sample that runs alone.
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from statistics import fmean
-from typing import TypeVar
 
 import numpy as np
 
@@ -23,7 +22,6 @@ from quorum.reranking.report.gains import gain
 from quorum.types import Candidate
 
 READING_COST = 0.5  # of a token, in tokens that are written
-Item = TypeVar("Item")
 
 
 @dataclass(frozen=True)
@@ -50,7 +48,7 @@ class Comparison:
     released: Outcome
 
 
-def pairs(samples: Sequence[Item]) -> Iterator[list[Item]]:
+def pairs[Item](samples: Sequence[Item]) -> Iterator[list[Item]]:
     for start in range(0, len(samples), 2):
         yield list(samples[start : start + 2])
 

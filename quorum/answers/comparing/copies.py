@@ -266,5 +266,5 @@ def _formula_texts(problem: str) -> Iterator[str]:
 def _key(node: Node) -> str | None:
     try:
         return node_key(node, Policy())
-    except (ParseError, Unevaluable, Inaccurate):
+    except ParseError, Unevaluable, Inaccurate:
         return None

@@ -469,7 +469,7 @@ def _parsed(cleaned: str, text: str, policy: Policy) -> Canonical | None:
     try:
         tree = parse(cleaned)
         return Canonical(node_key(tree, policy), True, stated_unit(text, tree))
-    except (ParseError, Unevaluable, Inaccurate):
+    except ParseError, Unevaluable, Inaccurate:
         return None
 
 

@@ -158,15 +158,16 @@ def _quotient(words: str) -> Counter[str]:
 
 def _product(words: str) -> Counter[str]:
     """The base units of a product, up to the first word that is no unit, as in `years old` and `m in total`."""
-    powers, names = Counter[str](), []
+    powers = Counter[str]()
+    factors: list[dict[str, int]] = []
     for before, name, exponent in _FACTOR.findall(words):
         factor = _base_units(name)
-        if not factor or (names and name == "in"):
+        if not factor or (factors and name == "in"):
             break
-        if factor not in names:  # `$5 dollars` says it twice
+        if factor not in factors:  # `$5 dollars` says it twice
             power = _POWER_BEFORE.get(before.lower()) or int(exponent.replace(" ", "") or 1)
             powers.update({base: power * own for base, own in factor.items()})
-        names.append(factor)
+        factors.append(factor)
     return powers
 
 

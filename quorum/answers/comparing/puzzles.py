@@ -125,7 +125,7 @@ def calculation_of(text: str) -> Calculation | None:
 def _value(tree: nodes.Node | None) -> str | None:
     try:
         return None if tree is None else node_key(tree, Policy())
-    except (ParseError, Unevaluable, Inaccurate):
+    except ParseError, Unevaluable, Inaccurate:
         return None
 
 

@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cmp_to_key
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from flint import arb, fmpq
 
 from quorum.answers.parsing.exact import PRECISIONS, precision
 
-Bound: TypeAlias = arb | fmpq | Literal["-inf", "+inf"]
+type Bound = arb | fmpq | Literal["-inf", "+inf"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Piece:
     high_closed: bool
 
 
-Region: TypeAlias = tuple[Piece, ...]
+type Region = tuple[Piece, ...]
 
 REALS: Region = (Piece(NEGATIVE_INFINITY, False, POSITIVE_INFINITY, False),)
 

@@ -2,12 +2,12 @@
 
 import re
 from collections.abc import Iterator
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from quorum.answers.languages import question_words
 from quorum.answers.patterns import regex
 
-Ending: TypeAlias = Literal["whole", "open", "broken"]
+type Ending = Literal["whole", "open", "broken"]
 
 _SPECIAL_TOKEN = regex(
     r"<(?:\|(?:im_start|im_end|endoftext|end_of_text|eot_id|eom_id|end_of_msg|close|end|return|user|start_header_id)\|"

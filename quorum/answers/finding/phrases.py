@@ -219,7 +219,7 @@ def _amount(text: str) -> float | None:
         try:
             point = Point()
             value = ball(evaluate(parse(clean(text.rpartition("=")[2])), point))
-        except (ParseError, Unevaluable, Inaccurate):
+        except ParseError, Unevaluable, Inaccurate:
             return None
         if point.depends or not value.is_finite() or value.imag != 0:
             return None

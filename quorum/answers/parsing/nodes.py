@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, fields, replace
 from itertools import islice
-from typing import Any, Literal, TypeAlias, get_args
+from typing import Any, Literal, get_args
 
 from flint import fmpq
 
@@ -165,14 +165,15 @@ def is_product(call: Call) -> bool:
     return name not in FUNCTION_LETTERS or (name in _DOUBTFUL and isinstance(call.arguments[0], Binary))
 
 
-Node: TypeAlias = (
+type Node = (
     Number | Symbol | Text | Negative | Binary | PlusMinus | Apply | Call | Subscript | Degree | Quantity
     | BigOperator | Braces | Sequence | Interval | Matrix | Relation | Proportion | SetOperation
 )  # fmt: skip
 
 
 _CHILDREN = {  # the fields that hold nodes, from right to left
-    kind: tuple(field.name for field in reversed(fields(kind)) if "Node" in str(field.type)) for kind in get_args(Node)
+    kind: tuple(field.name for field in reversed(fields(kind)) if "Node" in str(field.type))
+    for kind in get_args(Node.__value__)
 }
 MAX_ENTRY_NODES = 2_000
 _CONSTANTS = frozenset(("pi", "e", "i", "I", "infty", "...", "reals", "integers", "rationals", "naturals", "complexes"))

@@ -125,7 +125,7 @@ def _checked_fields(path: Path, size: int, changed_ns: int) -> Mapping[str, Any]
             header = _Header(content)
             try:
                 fields, needed = header.read()
-            except (struct.error, KeyError, ValueError, OverflowError, TypeError, ZeroDivisionError):
+            except struct.error, KeyError, ValueError, OverflowError, TypeError, ZeroDivisionError:
                 raise InputError(f"{path}: the file's header is cut off or damaged. {AGAIN}") from None
     if header.version not in VERSIONS:
         raise InputError(f"{path}: llama.cpp cannot read version {header.version} of GGUF. Download a current file.")

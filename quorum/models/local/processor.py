@@ -36,5 +36,5 @@ def _cpus(path: Path) -> frozenset[int]:
     try:
         spans = [span.split("-") for span in path.read_text().strip().split(",")]
         return frozenset(cpu for span in spans for cpu in range(int(span[0]), int(span[-1]) + 1))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return frozenset()

@@ -78,7 +78,7 @@ class Batch:
                     request.outputs.put_nowait(None)
                     del self._requests[number]
 
-    async def sample(self, prompt: Sequence[int], **settings: Any) -> AsyncGenerator[tuple[int, float], None]:
+    async def sample(self, prompt: Sequence[int], **settings: Any) -> AsyncGenerator[tuple[int, float]]:
         """Yield tokens with their log-probabilities. Closing the generator cancels the sample.
 
         Args:
@@ -118,7 +118,7 @@ class Batch:
             num_cached = max(num_cached, int(differences[0]) if len(differences) else length)
         return len(tokens) - num_cached // BLOCK_TOKENS * BLOCK_TOKENS
 
-    async def _outputs(self, prompt: Sequence[int], **settings: Any) -> AsyncGenerator[Any, None]:
+    async def _outputs(self, prompt: Sequence[int], **settings: Any) -> AsyncGenerator[Any]:
         number = next(self._numbers)
         config = genai.GenerationConfig(eos_token_id=self._eos, **settings)
         handle = self._pipeline.add_request(number, ov.Tensor(np.array([prompt], np.int64)), config)

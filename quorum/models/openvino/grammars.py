@@ -3,12 +3,13 @@
 import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 import openvino as ov
 import openvino.opset13 as op
 import openvino_genai as genai
+from openvino_genai import StructuredOutputConfig as Constraint
 from outlines_core.json_schema import build_regex_from_schema
 
 from quorum.errors import InputError
@@ -17,8 +18,7 @@ from quorum.models.openvino.replies import THOUGHT_ENDS, THOUGHT_STARTS
 
 TRIAL_FOLDER = "trial"  # within the model's, for `trial_graph`
 JSON_SPACE = r"[ \n]{0,20}"
-Constraint: TypeAlias = genai.StructuredOutputConfig
-Grammar: TypeAlias = genai.StructuredOutputConfig.EBNF | genai.StructuredOutputConfig.Regex
+type Grammar = Constraint.EBNF | Constraint.Regex
 
 
 def json_pattern(schema: Mapping[str, Any]) -> str:

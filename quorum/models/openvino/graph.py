@@ -72,7 +72,7 @@ class _Graph:
         projected = self._adapted(normed_T1D, [f"{prefix}.self_attn.{name}_proj" for name in "qkv"])
         num_heads = (self._num_heads, self._num_kv_heads, self._num_kv_heads)
         parts = op.variadic_split(projected, ints(-1), ints(*(number * self._head_size for number in num_heads)))
-        query, key, value = map(self._in_heads, parts.outputs(), num_heads)
+        query, key, value = map(self._in_heads, parts.outputs(), num_heads, strict=True)
         uses_rope = self._config.get("no_rope_layers")  # despite its name
         if uses_rope is None or uses_rope[layer]:
             query, key = self._with_position(query), self._with_position(key)

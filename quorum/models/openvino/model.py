@@ -80,7 +80,7 @@ class Model:
             settings["structured_output_config"] = self._grammars.constraint(grammar, reasons=reasons)
         return Prompt(tokens, settings)
 
-    async def choice(self, body: Body, prompt: Prompt, number: int) -> AsyncGenerator[Piece, None]:
+    async def choice(self, body: Body, prompt: Prompt, number: int) -> AsyncGenerator[Piece]:
         """The pieces of one sample, as they are written."""
         stops, parts = StopStrings(body.stop_strings), MessageParts(has_tools=bool(body.offered_tools))
         as_delta = parts.add if body.messages else _as_content

@@ -91,7 +91,7 @@ class MessageParts:
         try:
             call = json.loads(text.removeprefix(CALL_STARTS).partition(CALL_ENDS)[0])
             function = {"name": str(call["name"]), "arguments": json.dumps(call["arguments"], ensure_ascii=False)}
-        except (ValueError, LookupError, TypeError, RecursionError):
+        except ValueError, LookupError, TypeError, RecursionError:
             return {"content": text}
         call = {"index": self.num_calls, "id": f"call_{secrets.token_hex(8)}", "type": "function", "function": function}
         self.num_calls, self._skips_space = self.num_calls + 1, True

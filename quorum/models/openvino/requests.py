@@ -4,9 +4,10 @@ import json
 import secrets
 from typing import Annotated, Any, Literal
 
+from openvino_genai import StructuredOutputConfig as Constraint
 from pydantic import AliasChoices, BaseModel, Field, model_validator
 
-from quorum.models.openvino.grammars import Constraint, Grammar, json_pattern
+from quorum.models.openvino.grammars import Grammar, json_pattern
 from quorum.models.openvino.replies import CALL_ENDS, CALL_STARTS
 
 UNCHANGED = {"presence_penalty", "frequency_penalty", "repetition_penalty", "ignore_eos"}  # settings of GenAI too

@@ -316,7 +316,7 @@ def _passes_trial(model: Any, cost: Cost, dtype: torch.dtype) -> bool:
             _logits_of(model, grow(sequences, cost=trial), np.arange(len(sequences)), ends, dtype)
             for trial in (replace(NO_MERGING, max_nodes=cost.max_nodes), NO_MERGING)
         )
-    except (RuntimeError, ValueError, TypeError, IndexError):  # the architecture rejects the mask or the positions
+    except RuntimeError, ValueError, TypeError, IndexError:  # the architecture rejects the mask or the positions
         return False
     finally:
         model.train(was_training)

@@ -152,7 +152,7 @@ class Connection:
 def json_or_text(content: bytes) -> Any:
     try:
         return json.loads(content)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return content.decode(errors="replace")
 
 

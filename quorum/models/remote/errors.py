@@ -82,7 +82,7 @@ def body_of(text: str) -> Any:
     """A reply's body as read from JSON; None if it is something else."""
     try:
         return json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

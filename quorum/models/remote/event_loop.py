@@ -6,12 +6,10 @@ import os
 import threading
 from collections.abc import Coroutine, Iterable
 from concurrent.futures import Future, wait
-from typing import Any, TypeVar
+from typing import Any
 
 from quorum.models.caller import CALLER
 from quorum.runs.threads import LOOK_UP_S
-
-Result = TypeVar("Result")
 
 _loops: dict[int, asyncio.AbstractEventLoop] = {}  # by process, because a fork does not copy threads
 _lock = threading.Lock()
@@ -25,7 +23,7 @@ def event_loop() -> asyncio.AbstractEventLoop:
         return _loops[os.getpid()]
 
 
-def submit(coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
+def submit[Result](coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
     """Start a task. Cancelling the future cancels it."""
     future = asyncio.run_coroutine_threadsafe(coroutine, event_loop())
     if (caller := CALLER.get()) is not None:
@@ -33,7 +31,7 @@ def submit(coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
     return future
 
 
-def run(coroutine: Coroutine[Any, Any, Result]) -> Result:
+def run[Result](coroutine: Coroutine[Any, Any, Result]) -> Result:
     """Wait for a task. An interrupt cancels it."""
     future = submit(coroutine)
     try:
@@ -45,12 +43,12 @@ def run(coroutine: Coroutine[Any, Any, Result]) -> Result:
         future.cancel()
 
 
-def run_all(coroutines: Iterable[Coroutine[Any, Any, Result]]) -> list[Result]:
+def run_all[Result](coroutines: Iterable[Coroutine[Any, Any, Result]]) -> list[Result]:
     """Wait for several tasks, and return their results in order. The first error cancels the others."""
     return run(_gathered(list(coroutines)))
 
 
-async def _gathered(coroutines: list[Coroutine[Any, Any, Result]]) -> list[Result]:
+async def _gathered[Result](coroutines: list[Coroutine[Any, Any, Result]]) -> list[Result]:
     tasks = [asyncio.create_task(coroutine) for coroutine in coroutines]
     try:
         return await asyncio.gather(*tasks)

@@ -6,7 +6,7 @@ import difflib
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any
 from urllib.parse import urlencode, urlsplit
 
 from quorum.answers.extract import final_marker
@@ -29,10 +29,8 @@ MANY_CONNECTIONS = 512  # vLLM and SGLang run hundreds of requests at once, and 
 OLLAMA_SLOTS, LM_STUDIO_SLOTS = 1, 4  # their defaults; their lists of models do not say
 _ENDPOINT = re.compile(r"(/(chat/)?completions|/models)?/*$")
 
-Result = TypeVar("Result")
 
-
-class Once(Generic[Result]):
+class Once[Result]:
     """A result that many tasks need. All that wait share one attempt, and after a failure, the next one tries again."""
 
     def __init__(self) -> None:

@@ -146,7 +146,7 @@ class ModelServer:
                 await self._connection.json(f"{self.url}/models")
         except ErrorReply as error:
             return error.status not in (502, 503, 504)  # some gateways have no list
-        except (QuorumError, TimeoutError):
+        except QuorumError, TimeoutError:
             return self.heard_s > begun_s
         return True
 

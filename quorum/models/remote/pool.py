@@ -12,7 +12,6 @@ from collections import Counter, deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import TypeVar
 
 from quorum.errors import InputError, Unavailable
 from quorum.models.caller import CALLER, Caller
@@ -21,8 +20,6 @@ from quorum.models.remote.errors import RateLimited, RequestFailed, RequestRejec
 from quorum.models.remote.model_server import ModelServer
 from quorum.models.remote.pace import Pace
 from quorum.models.remote.shared_cache import SharedCache
-
-Result = TypeVar("Result")
 
 AVOIDED_S = 30.0  # how long a failed server is avoided if another one is available
 LOOK_AGAIN_S = 0.1  # while requests wait, because a rate limit eases with time
@@ -94,7 +91,7 @@ class ServerPool:
         with contextlib.suppress(RequestRejected):
             await self.request(lambda server: server.check_answers(), num_attempts=1)
 
-    async def request(
+    async def request[Result](
         self,
         send: Callable[[ModelServer], Awaitable[Result]],
         *,

@@ -43,9 +43,7 @@ class DrawsInTasks(Protocol):
         ...
 
 
-def in_tasks(
-    sampler: DrawsInTasks, requests: Sequence[Request], params: SamplingParams
-) -> Generator[Completion, None, None]:
+def in_tasks(sampler: DrawsInTasks, requests: Sequence[Request], params: SamplingParams) -> Generator[Completion]:
     """Yield completions as they finish, as `quorum.models.slots` describes. Closing the iterator cancels the rest.
 
     Raises:

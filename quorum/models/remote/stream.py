@@ -31,7 +31,7 @@ def is_stream(response: aiohttp.ClientResponse) -> bool:
     return "event-stream" in response.content_type or "ndjson" in response.content_type
 
 
-async def events_of(url: str, response: aiohttp.ClientResponse) -> AsyncGenerator[list[dict[str, Any]], None]:
+async def events_of(url: str, response: aiohttp.ClientResponse) -> AsyncGenerator[list[dict[str, Any]]]:
     """The events of a stream, several at a time as they arrive. Reads server-sent events, and Ollama's JSON Lines.
 
     Raises:
@@ -50,7 +50,7 @@ async def events_of(url: str, response: aiohttp.ClientResponse) -> AsyncGenerato
             for line in lines:
                 if line and (event := _event(url, line)) is not None:
                     events.append(event)
-        except (ErrorReply, Unavailable):
+        except ErrorReply, Unavailable:
             yield events
             raise
         if events:

@@ -5,12 +5,10 @@ Values are whole numbers or, for money, multiples of 0.25. Floats represent both
 
 import random
 from collections.abc import Callable, Mapping, Sequence
-from typing import TypeVar
 
 Value = float  # an int wherever it is whole
 Values = Mapping[str, Value]
 Domain = Callable[[random.Random, Values], Value | None]
-T = TypeVar("T")
 
 QUARTER = 0.25
 PERCENTS = (5, 10, 15, 20, 25, 30, 40, 50, 60, 70, 75, 80, 90)
@@ -35,7 +33,7 @@ eighteen nineteen
 TENS = ("", "", *"twenty thirty forty fifty sixty seventy eighty ninety".split())
 
 
-def pick(rng: random.Random, items: Sequence[T]) -> T:
+def pick[T](rng: random.Random, items: Sequence[T]) -> T:
     """A random item. Uses only `Random.random`, because the other methods may change between versions of Python."""
     return items[int(rng.random() * len(items))]
 

@@ -5,7 +5,6 @@ from collections.abc import Sequence
 
 from quorum.problems.arith.numbers import (
     QUARTER,
-    T,
     above,
     below,
     between,
@@ -40,7 +39,7 @@ def draw_fields(rng: random.Random) -> Fields:
     }
 
 
-def _draw_different(rng: random.Random, words: Sequence[T], number: int) -> list[T]:
+def _draw_different[T](rng: random.Random, words: Sequence[T], number: int) -> list[T]:
     drawn = [pick(rng, words)]
     while len(drawn) < number:
         word = pick(rng, words)

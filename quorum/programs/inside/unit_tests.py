@@ -66,7 +66,7 @@ class ProgramUnderTest:
             self.send(request)
             line = self._replies.readline(_MAX_REPLY_BYTES)
             succeeded, reply = json.loads(line)
-        except (OSError, ValueError, TypeError, RecursionError):
+        except OSError, ValueError, TypeError, RecursionError:
             succeeded, reply = False, ENDED
         if succeeded is not True:
             self._errors.append(str(reply)[:_MAX_NAME])
@@ -140,7 +140,7 @@ def same_output(output: str | None, expected: str) -> bool:
     if output is None:
         return False
     words, wanted = output.split(), expected.split()
-    return len(words) == len(wanted) and all(map(_same_word, words, wanted))
+    return len(words) == len(wanted) and all(map(_same_word, words, wanted, strict=True))
 
 
 def _same_word(word: str, expected: str) -> bool:

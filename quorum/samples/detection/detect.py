@@ -280,7 +280,7 @@ class Detector:
 def _unread_columns(head: Head, layout: TableLayout) -> tuple[str, ...]:
     """The columns that hold no field, neither themselves nor in a part, and are not part of one."""
     read = layout.columns.values()
-    columns = (c for c in head.columns() if not any(all(map(eq, c.path, path)) for path in read))
+    columns = (c for c in head.columns() if not any(all(map(eq, c.path, path, strict=False)) for path in read))
     return tuple(dict.fromkeys(c.name for c in columns if c.filled and c.is_scalar and not c.is_mixed))
 
 

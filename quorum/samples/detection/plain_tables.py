@@ -448,7 +448,7 @@ class PlainTable:
 
 def _with_samples(found: Found, samples: Column) -> dict[str, str]:
     """The fields that read the same problems with other samples."""
-    kept = {field: found[field].name for field in ("problem", "expected_answer") if field in found}
+    kept: dict[str, str] = {field: found[field].name for field in ("problem", "expected_answer") if field in found}
     return {**kept, "generation" if samples.is_long else "predicted_answer": samples.name}
 
 

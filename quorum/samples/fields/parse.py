@@ -180,7 +180,7 @@ def shown(value: object) -> str:
     """A value as JSON, on one line of at most 60 printable characters."""
     try:
         text = json.dumps(value[:60] if isinstance(value, str) else value, ensure_ascii=False, default=str)
-    except (TypeError, ValueError, RecursionError):
+    except TypeError, ValueError, RecursionError:
         text = type(value).__name__
     return _plain(text)
 

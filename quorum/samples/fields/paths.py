@@ -17,7 +17,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from quorum.answers import extract_answer
 from quorum.samples.fields.chat import ROLES, is_conversation, last_message
@@ -45,7 +45,6 @@ class Each:
     name: str = ""  # empty for a list, or `*`, `response_*`, `gpt-4o,llama`
 
 
-Value = TypeVar("Value")
 Step = str | int | Each
 Steps = tuple[Step, ...]
 ELEMENTS, VALUES = Each(), Each("*")
@@ -261,7 +260,7 @@ def _list_steps(lists: list[list[Any]]) -> Sequence[Step]:
     return range(size) if is_tuple else [ELEMENTS]
 
 
-def _usual(values: Sequence[Value]) -> Value | None:
+def _usual[Value](values: Sequence[Value]) -> Value | None:
     """The value that nearly all have; None if there is none."""
     ((value, count),) = Counter(values).most_common(1)
     return value if count >= MIN_USUAL * len(values) else None

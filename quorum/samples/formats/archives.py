@@ -6,6 +6,7 @@ import shutil
 import zipfile
 import zlib
 from collections.abc import Iterator
+from compression.zstd import ZstdError
 from pathlib import Path, PurePosixPath
 from typing import BinaryIO, cast
 
@@ -17,7 +18,7 @@ MAX_RATIO = 200  # of the unpacked size to the archive's; text reaches 20, and a
 SMALL_BYTES = 64 << 20  # unpacked; may have any ratio
 MAX_COPY_BYTES = 2 << 30  # of a file such as Parquet, which is read from a temporary copy
 _METHODS = (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED)  # zipfile unpacks others without a limit on memory
-_DAMAGED = (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, UnicodeDecodeError)
+_DAMAGED = (zipfile.BadZipFile, zlib.error, ZstdError, EOFError, NotImplementedError, UnicodeDecodeError)
 _UNPACK = "Unpack it, and name the files in it."
 
 

@@ -23,7 +23,7 @@ _PROBLEMS = frozenset(NAMES["problem"]) - _CHATS
 _REFERENCES = frozenset(NAMES["expected_answer"]) - {"correct"}
 _ANSWER = re.compile(r"pred|guess|(?<![a-z])ans|output|response")
 
-Records = Callable[[Path], Generator[tuple[int, Raw], None, None]]
+Records = Callable[[Path], Generator[tuple[int, Raw]]]
 
 
 @dataclass(slots=True)

@@ -122,7 +122,7 @@ def _common_type(known: Any, values: list[Any]) -> Any:
     try:
         schemas = [pa.schema([("", kind)]) for kind in (known, pa.array(values).type)]
         return pa.unify_schemas(schemas, promote_options="permissive").field(0).type
-    except (pa.ArrowInvalid, pa.ArrowTypeError, OverflowError):
+    except pa.ArrowInvalid, pa.ArrowTypeError, OverflowError:
         return None
 
 

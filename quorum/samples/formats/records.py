@@ -10,6 +10,7 @@ import re
 import zipfile
 import zlib
 from collections.abc import Callable, Container, Iterator
+from compression.zstd import ZstdError
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -132,8 +133,7 @@ START = "_journal/start.json"  # the task and the model
 _SAMPLE = re.compile(r"samples/.+\.json")
 _PART = re.compile(r"(samples/.+_epoch_\d+)/.+")  # of a sample in several files, as newer versions write them
 _SHELL, _ATTACHMENTS = "/sample.json", "/attachments/"
-_ZSTANDARD = 93  # compression method; zipfile knows it from Python 3.14 on
-_DAMAGED = (zipfile.BadZipFile, zlib.error, EOFError, OSError, RuntimeError, ValueError)
+_DAMAGED = (zipfile.BadZipFile, zlib.error, ZstdError, EOFError, OSError, RuntimeError, ValueError)
 
 
 def read_eval_log(path: Path, stream: BinaryIO, *, max_bytes: int) -> Iterator[tuple[int, bytes | RowError]]:
@@ -193,29 +193,10 @@ def _with_attachments(sample: bytes, archive: zipfile.ZipFile, folder: str, max_
 
 def _content(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, max_bytes: int) -> bytes:
     """The content of a file in the archive. Raises one of _DAMAGED if its size is not the declared one."""
-    size = min(entry.file_size, max_bytes)
-    if entry.compress_type == _ZSTANDARD:
-        content = _unpacked(archive, entry, size + 1)
-    else:
-        with archive.open(entry) as file:
-            content = file.read(size + 1)
+    with archive.open(entry) as file:
+        content = file.read(min(entry.file_size, max_bytes) + 1)
     if len(content) != entry.file_size:
         raise zipfile.BadZipFile(f"{entry.filename} does not have its declared size")
-    return content
-
-
-def _unpacked(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, size: int) -> bytes:
-    """The first bytes of a file that is compressed with Zstandard."""
-    from pyarrow import BufferReader, CompressedInputStream
-
-    file = archive.fp
-    assert file is not None
-    file.seek(entry.header_offset + 26)  # the lengths of the name and the extra field, which end the header
-    name_and_extra = int.from_bytes(file.read(2), "little") + int.from_bytes(file.read(2), "little")
-    file.seek(name_and_extra, 1)
-    packed = file.read(entry.compress_size)
-    with CompressedInputStream(BufferReader(packed), "zstd") as stream:
-        content: bytes = stream.read(size)
     return content
 
 

@@ -8,6 +8,7 @@ import re
 import sys
 import zlib
 from collections.abc import Generator, Iterator
+from compression import zstd
 from pathlib import Path
 from typing import Any, BinaryIO, cast
 
@@ -48,7 +49,7 @@ _UNORDERED = {".parquet", ".eval", ".xlsx", *_ARROW}  # formats that are not rea
 _GZIP, _ZSTANDARD, _PARQUET, _BOM = b"\x1f\x8b", b"\x28\xb5\x2f\xfd", b"PAR1", b"\xef\xbb\xbf"
 _NO_RECORD = re.compile(rb"\s*(?:```\s*\w*|#.*|//.*)?\s*", re.DOTALL)  # empty, a comment, or a fence of Markdown
 _LFS_POINTER = b"version https://git-lfs.github.com/spec/"
-_CORRUPT = (EOFError, gzip.BadGzipFile, zlib.error)
+_CORRUPT = (EOFError, gzip.BadGzipFile, zlib.error, zstd.ZstdError)
 
 
 def data_files(paths: list[Path]) -> list[Path]:
@@ -195,7 +196,7 @@ def kind_of(path: Path) -> str:
     return Path(path.stem if path.suffix in (".gz", ".zst") else path.name).suffix.lower()
 
 
-def raw_records(path: Path, archives: Archives | None = None) -> Generator[tuple[int, Raw], None, None]:
+def raw_records(path: Path, archives: Archives | None = None) -> Generator[tuple[int, Raw]]:
     """Yield (line, record) for each record of a file, with one record and a buffer in memory.
 
     Lines count from 1; Parquet and Arrow files have row numbers instead. The suffix decides for YAML, CSV, Arrow and
@@ -219,7 +220,7 @@ def raw_records(path: Path, archives: Archives | None = None) -> Generator[tuple
                 yield line, record
         except _CORRUPT as error:
             problem = "ends early" if isinstance(error, EOFError) else f"is damaged ({error})"
-            text = f"the gzip file {problem}; only {line:,} lines can be read. Copy or compress it again."
+            text = f"the compressed file {problem}; only {line:,} lines can be read. Copy or compress it again."
             raise RowError(path, line + 1, text) from error
 
 
@@ -278,12 +279,7 @@ def _opened(path: Path, archives: Archives | None) -> Iterator[BinaryIO]:
         if head.startswith(_GZIP):
             yield cast(BinaryIO, stack.enter_context(gzip.GzipFile(fileobj=file)))
         elif head.startswith(_ZSTANDARD):
-            from pyarrow import CompressedInputStream, PythonFile
-
-            try:
-                yield io.BufferedReader(CompressedInputStream(PythonFile(file, "r"), "zstd"), BUFFER_BYTES)
-            except OSError as error:
-                raise RowError(path, 1, f"the file is cut off or damaged ({error}). Copy it again.") from error
+            yield cast(BinaryIO, stack.enter_context(zstd.ZstdFile(file)))
         else:
             yield file
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
-from typing import Annotated, Any, Generic, TypeVar
+from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
@@ -33,9 +33,6 @@ class Record(BaseModel):
         """The unknown fields with these names that are present and not null."""
         extra = self.model_extra or {}
         return {name: extra[name] for name in names if extra.get(name) is not None}
-
-
-RecordT = TypeVar("RecordT", bound=Record)
 
 
 def number_as_text(value: object) -> object:
@@ -214,7 +211,7 @@ def text_id(text: str) -> str:
 
 
 @dataclass(frozen=True)
-class Importer(Generic[RecordT]):
+class Importer[RecordT: Record]:
     """One tool's format.
 
     Attributes:

@@ -215,7 +215,7 @@ def _sides(tokens: _Tokens, start: int, end: int) -> tuple[_Side | None, _Side |
         reader = _Reader(tokens, i)
         try:
             value = reader.total()
-        except (_NoValueError, OverflowError):
+        except _NoValueError, OverflowError:
             last, i = None, max(reader.at, i) + 1
             continue
         side = _Side(value, tuple(reader.operands), reader.num_operators, i, reader.at)
@@ -233,7 +233,7 @@ def _value(expression: str, replaced: Mapping[float, float]) -> float | None:
     reader = _Reader(tokens, 0, replaced)
     try:
         value = reader.total()
-    except (_NoValueError, OverflowError):
+    except _NoValueError, OverflowError:
         return None
     return value if reader.at == len(tokens.texts) else None
 

@@ -100,7 +100,7 @@ def _side(text: str) -> _Side | None:
         with precision(PRECISIONS[0]):
             value = evaluate(node, point)
         number = complex(int(value.p) / int(value.q)) if isinstance(value, fmpq) else complex(value)
-    except (ParseError, Unevaluable, Inaccurate, OverflowError, ValueError):
+    except ParseError, Unevaluable, Inaccurate, OverflowError, ValueError:
         return None
     if point.depends:
         return None

@@ -92,13 +92,13 @@ async def _completion(request: Request, body: ChatRequest, *, store: bool | None
     return chat_completion(service_of(request), context_of(request), body)
 
 
-async def _event_stream(request: Request, parts: AsyncGenerator[bytes, None]) -> EventStream:
+async def _event_stream(request: Request, parts: AsyncGenerator[bytes]) -> EventStream:
     """The first part is empty: errors before it become the response's status."""
     await unless_disconnected(request.receive, anext(parts))
     return EventStream(parts)
 
 
-async def _chat_stream(request: Request, completion: ChatCompletion) -> AsyncGenerator[bytes, None]:
+async def _chat_stream(request: Request, completion: ChatCompletion) -> AsyncGenerator[bytes]:
     async with aclosing(completion.chunks()) as chunks:
         await anext(chunks)
         yield b""
@@ -113,7 +113,7 @@ async def _chat_stream(request: Request, completion: ChatCompletion) -> AsyncGen
 
 async def _response_stream(
     request: Request, completion: ChatCompletion, builder: ResponseBuilder
-) -> AsyncGenerator[bytes, None]:
+) -> AsyncGenerator[bytes]:
     async with aclosing(completion.chunks()) as chunks:
         await anext(chunks)
         yield b""

@@ -31,7 +31,7 @@ _ABOUT = (
     *("stopped", "usage", "cached"),
 )
 
-Chunks = AsyncGenerator[dict[str, Any] | None, None]
+Chunks = AsyncGenerator[dict[str, Any] | None]
 
 
 class ChatCompletion(Protocol):

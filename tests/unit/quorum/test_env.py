@@ -74,7 +74,7 @@ def test_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("OMP_NUM_THREADS", "3")
     assert threads() == "3 (OMP_NUM_THREADS)"
     monkeypatch.delenv("OMP_NUM_THREADS")
-    monkeypatch.setattr("quorum.models.loading._latest", (time.monotonic(), 1))
+    monkeypatch.setattr("quorum.models.threads._latest", (time.monotonic(), 1))
     monkeypatch.setattr(torch, "get_num_threads", lambda: 1)
     assert threads() == "1, or 1 for models below 50 million parameters"
     monkeypatch.setattr(torch, "get_num_threads", lambda: 4)

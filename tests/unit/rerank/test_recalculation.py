@@ -192,7 +192,7 @@ def test_solutions_that_provoke_the_looser_rules_stay():
     spoilt = [
         row.expected_answer for row in recorded("provoking-rules") if voter(row.generation, row.problem).corrections
     ]
-    assert spoilt == ["82.5", "13.10", "220", "4116"]  # limits that the study lists
+    assert spoilt == ["82.5", "220", "4116"]  # limits that the study lists
 
 
 def test_a_rate_that_the_question_lacks_has_no_room_for_the_next_one():

@@ -22,7 +22,7 @@ def ollama_request(body: Mapping[str, Any]) -> tuple[str, dict[str, Any]] | None
         options, think, output_format = _options(rest), _think(rest), _format(rest)
         if "messages" in rest:
             rest["messages"] = _messages(rest["messages"])
-    except (AttributeError, LookupError, TypeError, ValueError):
+    except AttributeError, LookupError, TypeError, ValueError:
         return None
     num_top = rest.pop("top_logprobs", 0 if "messages" in rest else rest.get("logprobs"))
     if rest.pop("logprobs", False):

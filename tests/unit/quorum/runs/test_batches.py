@@ -6,7 +6,6 @@ import resource
 import shutil
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
 
@@ -15,8 +14,6 @@ from quorum.runs.batches import Backend, chunk_of, chunk_size, here, make_rows
 from quorum.runs.shards import Journal
 from quorum.samples import Row
 from tests.forks import python
-
-Item = TypeVar("Item")
 
 
 def rows_of(numbers: Sequence[int]) -> list[Row]:
@@ -102,7 +99,7 @@ def test_retries_an_engine_that_answered_within_its_first_batch(tmp_path: Path) 
 
 
 def test_a_batch_that_killed_its_workers_does_not_count_as_an_answer(tmp_path: Path) -> None:
-    def backend(work: Callable[[Item], None], items: Iterable[Item], /) -> Iterator[tuple[Item, bool]]:
+    def backend[Item](work: Callable[[Item], None], items: Iterable[Item], /) -> Iterator[tuple[Item, bool]]:
         first, *_ = items
         yield first, False
         raise Unavailable("no answer")
@@ -111,7 +108,7 @@ def test_a_batch_that_killed_its_workers_does_not_count_as_an_answer(tmp_path: P
         make(tmp_path / "rows.jsonl", backend=backend)
 
 
-def killing(work: Callable[[Item], None], items: Iterable[Item], /) -> Iterator[tuple[Item, bool]]:
+def killing[Item](work: Callable[[Item], None], items: Iterable[Item], /) -> Iterator[tuple[Item, bool]]:
     """A backend on which the second batch kills every worker."""
     for number, item in enumerate(items):
         if number != 1:

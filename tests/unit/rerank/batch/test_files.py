@@ -7,7 +7,7 @@ import random
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -20,8 +20,6 @@ from quorum.samples.buckets import Placed, num_buckets, read_first
 from quorum.samples.by_problem import first_problems
 from quorum.samples.read import distinct_rows, placed_rows
 from quorum.samples.rows import Row
-
-Item = TypeVar("Item")
 
 VOTE = RerankOptions()
 NUM_PROBLEMS = 60
@@ -137,7 +135,7 @@ class Interrupted(Exception):
     pass
 
 
-def interrupted(work: Callable[[Item], None], items: Iterable[Item], /) -> Iterator[tuple[Item, bool]]:
+def interrupted[Item](work: Callable[[Item], None], items: Iterable[Item], /) -> Iterator[tuple[Item, bool]]:
     for number, item in enumerate(items):
         if number == 4:
             raise Interrupted
@@ -154,7 +152,7 @@ def test_an_interrupted_run_resumes_and_writes_the_same_bytes(tmp_path: Path) ->
         in_buckets(path, output, RerankOptions(strategy="first"))
     done: list[object] = []
 
-    def counting(work: Callable[[Item], None], items: Iterable[Item], /) -> Iterator[tuple[Item, bool]]:
+    def counting[Item](work: Callable[[Item], None], items: Iterable[Item], /) -> Iterator[tuple[Item, bool]]:
         for item in items:
             done.append(item)
             work(item)

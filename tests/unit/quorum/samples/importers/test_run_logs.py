@@ -74,7 +74,7 @@ def test_other_commands_need_one_kind_of_episodes(prime_rl):
 def test_a_cut_chunk_is_refused(prime_rl):
     chunk = prime_rl / "monitors/file/traces/stream/00000.jsonl.zst"
     chunk.write_bytes(chunk.read_bytes()[:-20])
-    with pytest.raises(InputError, match="cut off or damaged"):
+    with pytest.raises(InputError, match="ends early; only 15 lines"):
         list(read_rows([prime_rl]))
 
 
