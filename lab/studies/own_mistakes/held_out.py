@@ -10,7 +10,7 @@ import numpy as np
 
 from lab.studies.own_mistakes.curve import auroc_gain, aurocs, recorded, shipped_score, with_checks
 from lab.studies.own_mistakes.questions import Question, graded_solutions, mixed_question, solutions_of
-from lab.studies.served.held_out import released_answers, samples_as_typed
+from lab.studies.served.held_out import is_recorded, samples_as_typed
 from lab.studies.served.record import SETS, problems, recorded_models
 from lab.studies.served.records import DATA, RecordedVerdicts
 from quorum.models.prompts import LABELS
@@ -27,7 +27,7 @@ def _mixed_questions(folder: Path) -> Iterator[tuple[str, Question]]:
 
 
 def table(folder: Path = DATA) -> Table | None:
-    if released_answers(folder) is None:
+    if not is_recorded(folder):
         return None
     titles, mixed = zip(*_mixed_questions(folder), strict=True)
     verifier = RecordedVerdicts(folder / "verdicts.jsonl")

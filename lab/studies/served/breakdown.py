@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from statistics import fmean
 
 from lab.studies.served.comparison import Comparison, is_right, plain_sample_time, writing_time
-from lab.studies.served.held_out import RELEASED, comparisons, released_answers
+from lab.studies.served.held_out import comparisons, is_recorded
 from lab.studies.served.record import SETS
 from lab.studies.served.records import DATA
 from quorum.arithmetic.notation import in_model_notation
@@ -28,16 +28,14 @@ def _line(title: str, questions: Sequence[Comparison]) -> dict[str, str]:
         "of further samples": f"{(drawing_time - first_time) / plain_time:.2f}",
         "of reading again": f"{(total_time - drawing_time) / plain_time:.2f}",
         "right": str(sum(is_right(one.row, one.current.answer) for one in questions)),
-        f"right with {RELEASED}": str(sum(is_right(one.row, one.released.answer) for one in questions)),
         "any sample is right": str(sum(map(_has_right_sample, questions))),
     }
 
 
 def table() -> Table | None:
-    released = released_answers(DATA)
-    if released is None:
+    if not is_recorded(DATA):
         return None
-    parts = {title: list(comparisons(name, released, DATA)) for name, title in SETS.items()}
+    parts = {title: list(comparisons(name, DATA)) for name, title in SETS.items()}
     parts["everyday with rewritten numbers"] = [
         one for one in parts["everyday"] if in_model_notation(one.row.problem) != one.row.problem
     ]

@@ -1,4 +1,4 @@
-"""Compare `make serve` with one plain sample, the plain vote and version 0.6.0, question by question.
+"""Compare `make serve` with one plain sample and the plain vote, question by question.
 
 Time is counted in tokens of a sample that runs alone.
 """
@@ -39,13 +39,11 @@ class Comparison:
 
     Attributes:
         plain: all recorded samples for the question as it was typed, without corrections.
-        released: the outcome of version 0.6.0.
     """
 
     row: ProblemRow
     plain: Sequence[Candidate]
     current: Outcome
-    released: Outcome
 
 
 def pairs[Item](samples: Sequence[Item]) -> Iterator[list[Item]]:
@@ -107,7 +105,6 @@ def line(title: str, questions: Sequence[Comparison]) -> dict[str, str]:
     first, plain_time = first_samples(questions), plain_sample_time(questions)
     vote_P = np.array([vote_accuracy(one.row, one.plain) for one in questions])
     current_P = np.array([is_right(one.row, one.current.answer) for one in questions], dtype=float)
-    released_P = np.array([is_right(one.row, one.released.answer) for one in questions], dtype=float)
     return {
         "questions": f"{title}, {len(questions)}",
         "one sample, %": percent(fmean(is_right(row, candidate.answer) for row, candidate in first)),
@@ -116,6 +113,4 @@ def line(title: str, questions: Sequence[Comparison]) -> dict[str, str]:
         "`make serve`, %": percent(current_P.mean()),
         "gain": gain(current_P, vote_P),
         "time": f"{fmean(one.current.time for one in questions) / plain_time:.2f}",
-        "gain over 0.6.0": gain(current_P, released_P),
-        "time of 0.6.0": f"{fmean(one.released.time for one in questions) / plain_time:.2f}",
     }

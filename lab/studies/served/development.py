@@ -1,4 +1,4 @@
-"""Replay `make serve` on the development sets, whose races were recorded with version 0.6.0.
+"""Replay `make serve` on the development sets, from the samples of recorded races.
 
 The samples were written for the questions as typed, so the replay cannot show what rewriting their numbers gains. A
 race is cut short where the recorded one ended.
@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 
 from lab.studies.questions import DATA as QUESTIONS
 from lab.studies.questions import problems
-from lab.studies.served.comparison import Comparison, Outcome, answering_time, as_written, line, pairs, writing_time
+from lab.studies.served.comparison import Comparison, Outcome, answering_time, as_written, line, pairs
 from lab.studies.served.records import DATA, RecordedVerdicts
 from quorum.answers.policy import Policy
 from quorum.evaluator.local import LocalEvaluator
@@ -51,10 +51,8 @@ def comparisons(name: str, evaluator: LocalEvaluator) -> Iterator[Comparison]:
     lines = (QUESTIONS / "words" / f"{name}.jsonl").read_bytes().splitlines()
     records = {record["id"]: record for record in map(json.loads, lines)}
     for row in problems(name):
-        samples = records[row.id]["samples"]
-        written = as_written(row, samples)
-        released = Outcome(records[row.id]["answer"], writing_time([one["num_tokens"] for one in samples]))
-        yield Comparison(row, written, served(row, written, evaluator), released)
+        written = as_written(row, records[row.id]["samples"])
+        yield Comparison(row, written, served(row, written, evaluator))
 
 
 def table() -> Table:

@@ -1,8 +1,6 @@
-"""Record the samples and verdicts that this checkout's `make serve` needs for the test questions. The run resumes.
+"""Record the samples and verdicts that a race on llama.cpp needs for the test questions. The run resumes.
 
-    python -m lab.studies.served.record --stop race:agree:2
-
-Versions share their samples and verdicts, so the model only writes and reads what no other version has asked for.
+python -m lab.studies.served.record --stop race:agree:2
 """
 
 import argparse
@@ -12,7 +10,7 @@ from multiprocessing.pool import ThreadPool
 from pathlib import Path
 
 import quorum
-from lab.studies.served.records import DATA, RecordedSamples, RecordedVerdicts, Records
+from lab.studies.served.records import DATA, RecordedSamples, RecordedVerdicts
 from quorum.errors import QuorumError
 from quorum.evaluator.local import LocalEvaluator
 from quorum.problems import ProblemRow, read_problems
@@ -42,24 +40,19 @@ def served(row: ProblemRow, *, generator: RecordedSamples, evaluator: LocalEvalu
     return solved
 
 
-def record(stop: str, version: str | None, folder: Path = DATA) -> None:
+def record(stop: str, folder: Path = DATA) -> None:
     generator, evaluator = recorded_models(folder)
-    answers = None if version is None else Records(folder / "answers" / f"{version}.jsonl")
     rows = [row for row in chain.from_iterable(zip_longest(*map(problems, SETS))) if row is not None]
     solve = partial(served, generator=generator, evaluator=evaluator, stop=stop)
     with ThreadPool(QUESTIONS_AT_A_TIME) as pool:
-        for number, (row, solved) in enumerate(zip(rows, pool.imap(solve, rows), strict=True), start=1):
+        for number, _ in enumerate(pool.imap(solve, rows), start=1):
             print(f"{number} of {len(rows)} questions", flush=True)
-            if answers is not None and row.id not in answers:
-                answers.add(row.id, answer=solved.answer, num_tokens=[c.num_tokens for c in solved.candidates])
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--stop", required=True, help="this version's race on a CPU")
-    parser.add_argument("--version", help="for a released version: keep its answers under this name")
-    args = parser.parse_args()
-    record(args.stop, args.version)
+    parser.add_argument("--stop", required=True, help="the race")
+    record(parser.parse_args().stop)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The local model behind its records: it writes each sample and gives each verdict once, whichever version asks."""
+"""The local model behind its records: it writes each sample and gives each verdict once."""
 
 import hashlib
 import json

@@ -69,7 +69,7 @@ def test_the_test_sets_compare_both_verdicts_on_the_corrected_solutions(tmp_path
     monkeypatch.setattr(records, "values_file", lambda key: tmp_path / f"{key}.npy")
     assert held_out.table(tmp_path) is None
 
-    record.record("none", replay.RELEASED, tmp_path)
+    record.record("none", tmp_path)
     rows = held_out.table(tmp_path).rows
     assert [row[0] for row in rows] == ["everyday, 4", "GSM8K, 4", "MATH, 4", "all, 12"]
     assert list(rows[-1][1:]) == ["0.500", "1.000", "+0.500 (+0.500 to +0.500)"]

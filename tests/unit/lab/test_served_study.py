@@ -26,7 +26,7 @@ def test_recording_continues_after_an_unfinished_line(tmp_path):
     assert records.Records(path) == {"a": {"key": "a", "logit": 1}, "c": {"key": "c", "logit": 3}}
 
 
-def test_versions_share_their_samples_and_the_table_needs_no_model(tmp_path, monkeypatch):
+def test_races_share_their_samples_and_the_table_needs_no_model(tmp_path, monkeypatch):
     def one_question(name):
         return [ProblemRow(id=name, problem=f"What is 347 * 286? ({name})", expected_answer="99242")]
 
@@ -41,11 +41,12 @@ def test_versions_share_their_samples_and_the_table_needs_no_model(tmp_path, mon
     monkeypatch.setattr(held_out, "problems", one_question)
     monkeypatch.setattr(model, "write", write)
     monkeypatch.setattr(model, "verdict", lambda message, *_: judged.add(message))
-    record.record(SLOW_RACE, None, tmp_path)
-    assert (len(seeds), held_out.table(tmp_path)) == (6, None)
+    assert held_out.table(tmp_path) is None
+    record.record(SLOW_RACE, tmp_path)
+    assert len(seeds) == 6
     assert judged == asked  # or the verdict would not find its sample in the cache
 
-    record.record("none", held_out.RELEASED, tmp_path)
+    record.record("none", tmp_path)
     assert len(seeds) == len(set(seeds)) == 24
 
     monkeypatch.setattr(model, "write", lambda _: pytest.fail("a sample is missing"))
@@ -53,4 +54,4 @@ def test_versions_share_their_samples_and_the_table_needs_no_model(tmp_path, mon
     table = held_out.table(tmp_path)
     row = dict(zip(table.head, table.rows[0], strict=True))
     assert (row["one sample, %"], row["vote, %"], row["`make serve`, %"]) == ("0.0", "0.0", "100.0")
-    assert (row["time"], row["time of 0.6.0"]) == ("1.72", "6.88")
+    assert row["time"] == "1.72"
