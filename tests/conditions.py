@@ -24,7 +24,7 @@ ACCEPTED_SKIPS = re.compile(  # any other reason fails where the variable CI is 
             *(
                 []
                 if sys.platform == "linux"
-                else ["bubblewrap|deepspeed|/proc|/dev/full|only Linux|PostgreSQL|PgBouncer|Chromium"]
+                else ["bubblewrap|deepspeed|/proc|/dev/full|only Linux|PostgreSQL|PgBouncer|Chromium|LaTeX"]
             ),
             *([] if platform.machine() == "x86_64" else ["cannot pack weights"]),
         ]

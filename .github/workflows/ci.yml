@@ -18,11 +18,11 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version-file: .python-version
-      - name: Set up the sandbox, the databases, and PyTorch for CPUs
+      - name: Set up the sandbox, the databases, LaTeX, and PyTorch for CPUs
         if: runner.os == 'Linux'
         run: |
           sudo apt-get update
-          sudo apt-get install --yes bubblewrap pgbouncer postgresql
+          sudo apt-get install --yes bubblewrap pgbouncer postgresql texlive-latex-recommended
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
           scripts/make-venv .venv
           .venv/bin/pip install --no-deps --constraint constraints.txt --index-url https://download.pytorch.org/whl/cpu torch

@@ -112,6 +112,7 @@ def _show_solving(post: Post) -> None:
 @contextmanager
 def _server() -> Iterator[Post]:
     """Run the server with the replay on a free port, in a process that ends with this one."""
+    from urllib.error import HTTPError
     from urllib.request import ProxyHandler, Request, build_opener
 
     from quorum.runs.children import start_child
@@ -126,8 +127,12 @@ def _server() -> Iterator[Post]:
             return dict(json.load(response))
 
     def is_ready() -> bool:
-        with suppress(OSError), opener.open(f"{url}/readyz", timeout=START_S):
-            return True
+        with suppress(OSError):
+            try:
+                opener.open(f"{url}/readyz", timeout=START_S).close()
+                return True
+            except HTTPError as loading:
+                loading.close()
         return False
 
     process, pipe = start_child({k: v for k, v in os.environ.items() if not k.startswith("QUORUM_SERVE_")})

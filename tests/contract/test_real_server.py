@@ -3,7 +3,6 @@
 QUORUM_TEST_SERVER=http://127.0.0.1:8000/v1 pytest tests/contract/test_real_server.py -k named
 """
 
-import contextlib
 import json
 import math
 import os
@@ -125,7 +124,11 @@ def test_cancelled_samples_free_their_slots(url: str) -> None:
 
 
 def _num_running(url: str) -> float | None:
-    with contextlib.suppress(HTTPError), urlopen(url.removesuffix("/v1") + "/metrics") as reply:
-        found = re.search(r"^\w+:(?:requests_processing|num_requests_running)\S* (\S+)", reply.read().decode(), re.M)
-        return None if found is None else float(found[1])
-    return None
+    try:
+        with urlopen(url.removesuffix("/v1") + "/metrics") as reply:
+            text = reply.read().decode()
+    except HTTPError as error:
+        error.close()
+        return None
+    found = re.search(r"^\w+:(?:requests_processing|num_requests_running)\S* (\S+)", text, re.M)
+    return None if found is None else float(found[1])

@@ -51,7 +51,7 @@ def converted(tmp_path):
 
 @pytest.fixture
 def unrounded_model(tmp_path, monkeypatch):
-    monkeypatch.setattr(convert.StoredTensor, "quantization", convert.Quantization.F32)
+    monkeypatch.setattr(convert, "_quantization", lambda _: convert.Quantization.F32)
     yield (path := converted(tmp_path))
     path.unlink()
 

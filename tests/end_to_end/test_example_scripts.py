@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 from pathlib import Path
+from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import pytest
@@ -65,6 +66,9 @@ def test_train_and_serve(tmp_path):
         try:
             with urlopen(f"http://127.0.0.1:{port}/readyz"):
                 return True
+        except HTTPError as loading:
+            loading.close()
+            return False
         except OSError:
             return False
 

@@ -66,7 +66,8 @@ def test_runs(page: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}")
     rows = gzip.decompress(DEMO_SAMPLES.read_bytes()).splitlines(keepends=True)
-    Path("samples.jsonl").write_bytes(b"".join(rows[: 25 * 16]))
+    if "--rows samples.jsonl" not in PAGES[page]:  # or the page writes it
+        Path("samples.jsonl").write_bytes(b"".join(rows[: 25 * 16]))
     assert main(["data", "arith", "--limit", "3", "-o", "problems.jsonl"]) == 0
     names: dict[str, Any] = {}
     examples = blocks(page, "bash", "python", "javascript")

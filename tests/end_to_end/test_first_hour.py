@@ -108,7 +108,8 @@ def is_ready(server: str) -> bool:
     try:
         with urllib.request.urlopen(f"{server}/readyz", timeout=60):
             return True
-    except urllib.error.HTTPError:
+    except urllib.error.HTTPError as error:
+        error.close()
         return False
 
 

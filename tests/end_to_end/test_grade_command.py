@@ -50,6 +50,6 @@ def test_samples_that_cannot_be_graded(tmp_path: Path, capsys: pytest.CaptureFix
     rows.write_text('{"id": "a", "sample": 0, "problem": "P", "generation": "5"}\n')
     kept.write_text("precious\n")
     for command in (["grade"], ["export", "--to", "kto"]):
-        assert main([*command, str(rows), "-o", str(kept)]) == 2
+        assert main([*command, str(rows), "-o", str(kept), "--overwrite"]) == 2
         assert "no sample can be graded" in capsys.readouterr().err
         assert kept.read_text() == "precious\n"

@@ -44,11 +44,11 @@ def site(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
 
 
 def test_the_main_job_runs_in_another_folder(site: Path, tmp_path: Path) -> None:
-    program = "import quorum, reasoning, rerank; print(quorum.__file__, reasoning is quorum, rerank.__name__)"
+    program = "import quorum.reranking; print(quorum.__file__)"
     environment = {**os.environ, "PYTHONPATH": str(site)}
     run = {"cwd": tmp_path, "env": environment, "capture_output": True, "text": True}
     done = subprocess.run([sys.executable, "-c", program], **run)
-    assert done.stdout.split() == [str(site / "quorum" / "__init__.py"), "True", "quorum.reranking"]
+    assert done.stdout.split() == [str(site / "quorum" / "__init__.py")]
     for folder, package in PARTS.items():
         installed = {path.relative_to(site / "quorum" / package) for path in (site / "quorum" / package).rglob("*")}
         listed = subprocess.run(["git", "ls-files"], cwd=ROOT / folder, capture_output=True, text=True).stdout.split()

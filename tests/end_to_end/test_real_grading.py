@@ -6,6 +6,8 @@ from itertools import combinations
 from typing import Any
 
 from quorum.answers import Grade, cluster, extract_answer, grade
+from quorum.answers.comparing.keys import canonical
+from quorum.answers.policy import Policy
 from tests.conditions import unpublished_file
 
 
@@ -27,11 +29,16 @@ def test_pairs() -> None:
 
 
 def test_grades_of_real_answers_match_their_clusters() -> None:
-    """So equality is reflexive, symmetric and transitive on all of them."""
+    """Only a bare number equals answers outside its cluster: `10` votes with `10 m`, and also matches `$10`."""
     answers = sorted({row[side] for row in read("pairs.jsonl") for side in "ab"})
     labels = cluster(answers)
     for (a, label_a), (b, label_b) in combinations(zip(answers, labels, strict=True), 2):
-        assert (grade(candidate=a, expected=b) is Grade.EQUAL) is (label_a == label_b), (a, b)
+        if label_a == label_b:
+            assert grade(candidate=a, expected=b) is Grade.EQUAL, (a, b)
+        elif grade(candidate=a, expected=b) is Grade.EQUAL:
+            both = [one for one, label in zip(answers, labels, strict=True) if label in (label_a, label_b)]
+            assert any(len(set(cluster(pair))) == 2 for pair in combinations(both, 2)), (a, b)
+            assert sum(canonical(one, Policy()).unit is None for one in (a, b)) == 1, (a, b)
 
 
 def test_extraction() -> None:

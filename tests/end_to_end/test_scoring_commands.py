@@ -141,7 +141,8 @@ def post(url, body):
         with urllib.request.urlopen(request) as response:
             return json.load(response)
     except urllib.error.HTTPError as error:
-        return {"status": error.code, "text": error.read().decode()}
+        with error:
+            return {"status": error.code, "text": error.read().decode()}
 
 
 def test_the_routes_follow_the_rule_of_a_request(verifier):

@@ -3,6 +3,7 @@
 Each trainer takes two steps with a tiny model.
 """
 
+import copy
 import gzip
 from pathlib import Path
 from typing import Any
@@ -52,7 +53,8 @@ def test_trainers_accept_exported_samples(to: str, kind: str, model: dict[str, A
     samples.write_bytes(b"".join(gzip.decompress(DEMO_SAMPLES.read_bytes()).splitlines(keepends=True)[: 8 * 16]))
     assert main(["export", str(samples), "--to", to, "--metadata", "-o", str(data)]) == 0
     dataset = load_dataset("json", data_files=str(data), split="train", cache_dir=str(tmp_path / "cache"))
-    trainer = getattr(trl, f"{kind}Trainer")(**model, args=config(kind, tmp_path), train_dataset=dataset)
+    reference = {} if kind == "SFT" else {"ref_model": copy.deepcopy(model["model"])}
+    trainer = getattr(trl, f"{kind}Trainer")(**model, **reference, args=config(kind, tmp_path), train_dataset=dataset)
     trainer.train()
     assert trainer.state.global_step == 2
 

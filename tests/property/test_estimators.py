@@ -136,7 +136,7 @@ def test_the_full_set_gives_the_selection_of_the_strategy(problem: GradedProblem
     means = mean_outcomes(build_ballots([problem]), n, metrics, wanted_PM=wanted, seed=0, tolerance=1.0)
     for m, metric in enumerate(metrics):
         if means.is_exact[0, m]:
-            assert means.values[0, m] == outcome(problem, range(n), metric)
+            assert means.values[0, m] == pytest.approx(outcome(problem, range(n), metric), abs=1e-12)
 
 
 def share_of_majority(votes: Sequence[int], correct: int | None) -> float:

@@ -17,7 +17,11 @@ from quorum.demo import DEMO_SAMPLES
 
 ROOT = Path(__file__).parents[2]
 PACKAGES = ("quorum", "server", "generator", "evaluator", "rerank")
-PART_OF = {"pydantic-core": "pydantic"}  # released together, and documented as one
+PART_OF = {  # released together, and documented as one
+    "pydantic-core": "pydantic",
+    "openvino": "openvino-genai",
+    "openvino-tokenizers": "openvino-genai",
+}
 TRIPWIRE = """
 import pathlib
 pathlib.Path({marker!r}).touch()
