@@ -99,13 +99,14 @@ class Strategy:
         return {"k": k, "n": top_n, None: None}[self.parameter]
 
     def vote(self, score: float | None) -> float:
-        return 0.0 if math.isnan(weight := self.weigh(score)) else weight
+        return 0.0 if math.isnan(weight := weigh(self, score)) else weight
 
-    def weigh(self, score: float | None) -> float:
-        """What a sample adds to its cluster: 1 where size decides, otherwise its weight, or NaN without a score."""
-        if self.rank_by == "size":
-            return 1.0
-        return math.nan if score is None or math.isnan(score) else self.weight(score)
+
+def weigh(strategy: Strategy, score: float | None) -> float:
+    """What a sample adds to its cluster: 1 where size decides, otherwise its weight, or NaN without a score."""
+    if strategy.rank_by == "size":
+        return 1.0
+    return math.nan if score is None or math.isnan(score) else strategy.weight(score)
 
 
 _PAPER = (

@@ -6,7 +6,7 @@ Functions import what they need, so that the help of a command loads neither the
 import argparse
 import json
 import math
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import fields
 from pathlib import Path
@@ -20,7 +20,7 @@ from quorum.api.options import (
     declared,
     with_options,
 )
-from quorum.errors import InputError, unknown
+from quorum.errors import InputError
 
 if TYPE_CHECKING:
     from quorum.answers.policy import Policy
@@ -64,13 +64,19 @@ def strategy(text: str) -> str:
         raise argparse.ArgumentTypeError(str(error)) from error
 
 
-def _tool(text: str) -> str:
-    """Argument type: the name of an importer."""
-    from quorum.samples.importers import IMPORTERS
+class _Tools(Collection[str]):
+    """The names of the importers, which load only if a tool is named."""
 
-    if text not in IMPORTERS:
-        raise argparse.ArgumentTypeError(str(unknown("tool", text, IMPORTERS)))
-    return text
+    def __iter__(self) -> Iterator[str]:
+        from quorum.samples.importers import IMPORTERS
+
+        return iter(IMPORTERS)
+
+    def __contains__(self, name: object) -> bool:
+        return name in iter(self)
+
+    def __len__(self) -> int:
+        return sum(1 for _ in self)
 
 
 class _AddField(argparse.Action):
@@ -85,7 +91,7 @@ class _AddField(argparse.Action):
 
 def add_declared(parser: argparse._ActionsContainer, *options: Option, **changes: Any) -> None:
     """The flags of options from `quorum.api.options`, with changes to argparse's arguments."""
-    parsers = {"count": positive, "seed": seed, "share": risk, "number": float, "path": Path, "tool": _tool}
+    parsers = {"count": positive, "seed": seed, "share": risk, "number": float, "path": Path}
     for option in options:
         flag = option.flag
         arguments = {"dest": option.name, "default": flag.default, "help": flag.help.replace("%", "%%")}
@@ -97,7 +103,7 @@ def add_declared(parser: argparse._ActionsContainer, *options: Option, **changes
             arguments |= {
                 "metavar": flag.metavar,
                 "nargs": flag.nargs,
-                "choices": _choices(option.type),
+                "choices": _Tools() if flag.kind == "tool" else _choices(option.type),
             }
             arguments["type"] = parsers.get(flag.kind or "")
         parser.add_argument(option.spelling, **arguments | changes)

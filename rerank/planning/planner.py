@@ -28,7 +28,7 @@ from quorum.reranking.stopping.race import DEFAULT_SLOTS
 from quorum.reranking.stopping.replay import DEFAULT_ORDERS, replay
 from quorum.reranking.stopping.rules import RaceRule, StopRule, parse_rule, settling_strategies
 from quorum.reranking.stopping.timeline import Games, Spending
-from quorum.reranking.strategies import DEFAULT_TOP_NS, PLANNED_KS, RERANKER, STRATEGIES, VOTE, WEIGHTED_VOTE
+from quorum.reranking.strategies import DEFAULT_TOP_NS, PLANNED_KS, RERANKER, STRATEGIES, VOTE, WEIGHTED_VOTE, weigh
 from quorum.types import FloatArray
 
 if TYPE_CHECKING:
@@ -229,8 +229,12 @@ class _Planner:
     def _weights(self) -> Iterator[tuple[str, bool, Sequence[FloatArray] | None]]:
         """Each strategy that a race works with, whether a reranker gives the scores, and the weights of the votes."""
         for name in self._summing_strategies():
-            weigh = STRATEGIES[name].weigh
-            yield name, False, [np.array([weigh(c.score) for c in problem.candidates]) for problem in self._problems]
+            strategy = STRATEGIES[name]
+            yield (
+                name,
+                False,
+                [np.array([weigh(strategy, c.score) for c in problem.candidates]) for problem in self._problems],
+            )
         if self._reranker is not None:
             yield WEIGHTED_VOTE, True, self._reranker.solution_scores
 

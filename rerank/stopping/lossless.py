@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from quorum.reranking.clusters import SUM_DECIMALS, Order, by_index
-from quorum.reranking.strategies import Strategy, Weight, plain_score
+from quorum.reranking.strategies import Strategy, Weight, plain_score, weigh
 
 Key = tuple[float, float, float]
 
@@ -238,7 +238,7 @@ def _is_decided_among_best(tally: Tally, strategy: Strategy, remaining: int, top
     for num_new in range(1, min(remaining + tally.num_pending + tally.num_unscored, top_n) + 1):
         totals: dict[int, float] = defaultdict(float)
         for minus_score, _, label in known[: top_n - num_new]:
-            totals[label] += strategy.weigh(-minus_score)
+            totals[label] += weigh(strategy, -minus_score)
         lead = totals.pop(leader, 0.0) - max(totals.values(), default=0.0)
         if lead <= num_new + 10**-SUM_DECIMALS:  # sums that are equal when rounded tie
             return False

@@ -12,7 +12,7 @@ from quorum.reranking.missing_scores import RunningWeights
 from quorum.reranking.stopping.bets import BoolArray, IntArray
 from quorum.reranking.stopping.lossless import Tally, is_decided
 from quorum.reranking.stopping.race import DEFAULT_SLOTS, Race
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, VOTE
+from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, VOTE, weigh
 from quorum.types import FloatArray
 
 Reason = Literal["decided", "settled", "budget"]
@@ -83,7 +83,7 @@ class StoppingMonitor:
         """What a sample adds to its cluster now; nothing while its score is still to come."""
         if label is None or (pending and score is None and self.strategy.rank_by != "size"):
             return 0.0
-        return self._weights.add(self.strategy.weigh(score))
+        return self._weights.add(weigh(self.strategy, score))
 
     @property
     def reason(self) -> Reason | None:

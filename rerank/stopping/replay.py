@@ -10,7 +10,7 @@ import itertools
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cache, cached_property
+from functools import cache, cached_property, partial
 from typing import NamedTuple
 
 import numpy as np
@@ -25,7 +25,7 @@ from quorum.reranking.scoring_rules import EXACT, replay_rule
 from quorum.reranking.stopping.monitor import Reason
 from quorum.reranking.stopping.rules import Lossless, StopRule, parse_rule, settling_strategies
 from quorum.reranking.stopping.vectorized import Stop, first_stops
-from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, VOTE, find_strategy, select
+from quorum.reranking.strategies import DEFAULT_K, DEFAULT_TOP_N, STRATEGIES, VOTE, find_strategy, select, weigh
 from quorum.types import Candidate, FloatArray
 
 DEFAULT_ORDERS = 4
@@ -156,7 +156,7 @@ class OrderedSamples:
         clusters = [0 if own is None else numbers.setdefault(own, len(numbers) + 1) for own in self._labels]
         return (
             clusters,
-            [strategy.weigh(candidate.score) for candidate in self._candidates],
+            [weigh(strategy, candidate.score) for candidate in self._candidates],
             [
                 own > 0 and (not strategy.needs_scores or is_scored(candidate))
                 for own, candidate in zip(clusters, self._candidates, strict=True)
@@ -207,7 +207,7 @@ class OrderedSamples:
 
     def _is_outvoted(self, label: int | None) -> bool:
         """Whether another cluster has a larger total in the full budget."""
-        vote, clusters = find_strategy(self._strategy).weigh, build_clusters(self._candidates, self._labels)
+        vote, clusters = partial(weigh, find_strategy(self._strategy)), build_clusters(self._candidates, self._labels)
         totals = {
             self._labels[cluster.first_sample]: sum(vote(candidate.score) for candidate in cluster.candidates)
             for cluster in with_neutral_scores(clusters)

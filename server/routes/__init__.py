@@ -3,7 +3,7 @@
 Start with `solve.py`.
 """
 
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
 from pydantic import AfterValidator, AliasChoices, BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
@@ -98,7 +98,7 @@ Stop = Annotated[
     ),
 ]
 Store = Annotated[
-    bool | None,
+    Literal[False, True] | None,
     Field(description="`false`: keep no text of this request in the history or the log. The solve has no `id`."),
 ]
 Timeout = Annotated[float, Field(ge=0.1, le=MAX_TIMEOUT_S)]

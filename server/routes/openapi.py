@@ -88,9 +88,9 @@ def openapi_document(app: FastAPI, *, has_keys: bool) -> dict[str, Any]:
         components["securitySchemes"] = {"API key": {"type": "http", "scheme": "bearer"}}
     examples = json.loads((files("quorum.server.routes") / "openapi_examples.json").read_text(encoding="utf-8"))
     for path, operations in document["paths"].items():
-        for operation in operations.values():
+        for method, operation in operations.items():
             found = operation["responses"]
-            example = examples.get(path, {})
+            example = examples.get(f"{method.upper()} {path}") or examples.get(path, {})
             if "request" in example:
                 operation["requestBody"]["content"]["application/json"]["example"] = example["request"]
             if "response" in example and "200" in found:

@@ -44,14 +44,14 @@ async def get_solve(request: Request, id: str) -> Response:
     return json_response(found.as_dict())
 
 
-@router.delete("/v1/solves/{id}", summary="Delete a solved question", status_code=204, responses=responses(403, 404))
+@router.delete("/v1/solves/{id}", summary="Delete a solved question", responses=responses(403, 404))
 async def delete_solve(request: Request, id: str) -> Response:
     """Removes the question, its answer and its candidates from the history and the cache."""
     async with _history(request) as (history, owner):
         if not await history.delete(id, owner=owner):
             raise HTTPException(404, UNKNOWN)
     service_of(request).cache.forget(containing=f'"id": "{id}"'.encode())
-    return Response(status_code=204)
+    return json_response({"id": id, "deleted": True})
 
 
 @asynccontextmanager

@@ -55,7 +55,7 @@ def client(server: ScriptedServer) -> Iterator[httpx.Client]:
 
 
 def test_covers_every_documented_status() -> None:
-    tried = {200, 204, 400, 401, 403, 404, 408, 409, 413, 415, 421, 422, 429, 500, 503, 504}
+    tried = {200, 400, 401, 403, 404, 408, 409, 413, 415, 421, 422, 429, 500, 503, 504}
     assert {status for path in PATHS for status in statuses(path)} == tried
 
 
@@ -89,10 +89,9 @@ def test_401(locked: ScriptedServer, path: str) -> None:
         assert ask(stranger, path).status_code == 401
 
 
-@pytest.mark.parametrize("path", of(204))
-def test_204(client: httpx.Client, path: str) -> None:
+def test_deleting(client: httpx.Client) -> None:
     solve_id = client.post("/solve", json={"question": "To be deleted", "n": 1}).json()["id"]
-    assert client.delete(path.format(id=solve_id)).status_code == 204
+    assert client.delete(f"/v1/solves/{solve_id}").json() == {"id": solve_id, "deleted": True}
 
 
 @pytest.mark.parametrize("path", of(403))

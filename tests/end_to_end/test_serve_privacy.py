@@ -80,7 +80,7 @@ def test_the_errors_of_a_private_request_are_not_quoted(server: ScriptedServer, 
 
 def test_a_deleted_solve_is_gone(client: httpx.Client, folder: Path) -> None:
     kept, deleted = (ask(client, "/v1/solve", text).json()["id"] for text in ("Kept?", "Regretted?"))
-    assert [client.delete(f"/v1/solves/{deleted}").status_code for _ in range(2)] == [204, 404]
+    assert [client.delete(f"/v1/solves/{deleted}").status_code for _ in range(2)] == [200, 404]
     assert [client.get(f"/v1/solves/{id}").status_code for id in (kept, deleted)] == [200, 404]
     assert b"Regretted" not in on_disk(folder)
     assert [ask(client, "/v1/solve", text).json()["cached"] for text in ("Kept?", "Regretted?")] == [True, False]
