@@ -1,15 +1,17 @@
 """Time questions with plain llama.cpp and `make serve`, which take turns.
 
     make serve
-    python -m lab.benchmarks.bench_questions
+    python -m lab.benchmarks.bench_questions --records timings.jsonl
 
-These are ten questions of the test sets. To continue an interrupted run, `--skip` the questions that it has printed.
+These are the first 30 questions of the test sets. An interrupted run resumes from its records.
 """
 
 import json
 import time
-from dataclasses import dataclass
-from itertools import islice
+from collections.abc import Sequence
+from functools import cache
+from itertools import chain, zip_longest
+from pathlib import Path
 from statistics import median
 from typing import Any
 from urllib.request import Request, urlopen
@@ -17,25 +19,16 @@ from urllib.request import Request, urlopen
 import quorum
 from lab.benchmarks.bench_decoding import started
 from lab.benchmarks.timing import options
-from lab.studies.served.record import problems
+from lab.studies.served.record import SETS, problems
+from lab.studies.served.records import Record, Records
 from quorum.loading.generation import generation
 from quorum.loading.local import LOCAL, LOCAL_SAMPLING
 from quorum.models.options import GeneratorOptions
+from quorum.problems import ProblemRow
 from quorum.reranking.display.tables import Table
 
-PLAIN, SERVED = "llama.cpp", "make serve"
-NUM_TEST_QUESTIONS = {"everyday": 5, "gsm8k": 3, "math": 2}  # in the proportions of the sets
+NUM_QUESTIONS = {"everyday": 15, "gsm8k": 10, "math": 5}  # in the proportions of the sets
 WARM_UP = "What is 12 * 12?"
-
-
-@dataclass(frozen=True)
-class Outcome:
-    total_s: float
-    is_right: bool
-    score_s: float = 0.0
-
-    def __str__(self) -> str:
-        return f"{self.total_s:.0f} s, {'right' if self.is_right else 'wrong'}"
 
 
 def solved(url: str, question: str, **changes: int) -> Any:
@@ -44,55 +37,73 @@ def solved(url: str, question: str, **changes: int) -> Any:
         return json.load(response)
 
 
-def plain_sample(server: Any, question: str, **changes: int) -> str:
+def plain_sample(server: Any, question: str, **changes: int) -> Any:
     asked = generation(LOCAL, GeneratorOptions())
     sampling = {name: getattr(asked.params, name) for name in ("temperature", "top_p", "max_tokens")}
     body = {"messages": asked.prompt.request(question, [0]).chat_messages, "seed": 0, **sampling, **LOCAL_SAMPLING}
-    return str(server.handle_chat_completions(body | changes)["choices"][0]["message"]["content"])
+    return server.handle_chat_completions(body | changes)
 
 
-def timed_plain(server: Any, question: str, expected: str) -> Outcome:
-    start_s = time.perf_counter()
-    text = plain_sample(server, question)
-    return Outcome(time.perf_counter() - start_s, bool(quorum.grade(text, expected=expected, problem=question)))
+@cache
+def warm_llama(url: str) -> Any:
+    """Both sides then have the start of their prompt in the cache."""
+    server = started(drafts=False)
+    plain_sample(server, WARM_UP, max_tokens=1)
+    solved(url, WARM_UP, n=2, max_tokens=1)
+    return server
 
 
-def timed_solve(url: str, question: str, expected: str) -> Outcome:
-    start_s = time.perf_counter()
-    reply = solved(url, question)
-    total_s = time.perf_counter() - start_s
-    is_right = bool(quorum.grade(reply["answer"], expected=expected, problem=question))
-    return Outcome(total_s, is_right, reply["timings"]["score_s"])
+def timed(row: ProblemRow, url: str) -> Record:
+    def is_right(text: str | None) -> bool:
+        return text is not None and bool(quorum.grade(text, expected=row.expected_answer or "", problem=row.problem))
 
-
-def summary(outcomes: list[Outcome], plain: list[Outcome]) -> dict[str, str]:
-    seconds = [one.total_s for one in outcomes]
+    server, start_s = warm_llama(url), time.perf_counter()
+    plain = plain_sample(server, row.problem)
+    between_s = time.perf_counter()
+    reply = solved(url, row.problem)
     return {
-        "right": f"{sum(one.is_right for one in outcomes)} of {len(outcomes)}",
-        "seconds": f"{median(seconds):.0f} ({min(seconds):.0f} to {max(seconds):.0f})",
-        "plain samples": f"{sum(seconds) / sum(one.total_s for one in plain):.2f}",
-        "at worst": f"{max(ours / theirs.total_s for ours, theirs in zip(seconds, plain, strict=True)):.2f}",
-        "scoring": f"{sum(one.score_s for one in outcomes) / sum(seconds):.1%}",
+        "served_s": round(time.perf_counter() - between_s, 1),
+        "plain_s": round(between_s - start_s, 1),
+        "score_s": round(reply["timings"]["score_s"], 1),
+        "plain_is_right": is_right(plain["choices"][0]["message"]["content"]),
+        "served_is_right": is_right(reply["answer"]),
+        "plain_tokens": plain["usage"]["completion_tokens"],
+        "usage": reply["usage"],
     }
 
 
-def questions() -> dict[str, str]:
-    """The questions, with their expected answers."""
-    rows = [row for name, number in NUM_TEST_QUESTIONS.items() for row in problems(name)[:number]]
-    return {row.problem: row.expected_answer or "" for row in rows}
+def line(title: str, records: Sequence[Record]) -> dict[str, str]:
+    plain_s, served_s = ([one[name] for one in records] for name in ("plain_s", "served_s"))
+    ratios = [ours / theirs for ours, theirs in zip(served_s, plain_s, strict=True)]
+    return {
+        "questions": f"{title}, {len(records)}",
+        "one sample: right": str(sum(one["plain_is_right"] for one in records)),
+        "its seconds": f"{median(plain_s):.0f}; {max(plain_s):.0f}",
+        "`make serve`: right": str(sum(one["served_is_right"] for one in records)),
+        "seconds": f"{median(served_s):.0f}; {max(served_s):.0f}",
+        "in plain samples": f"{median(ratios):.1f}; {max(ratios):.1f}",
+        "in total": f"{sum(served_s) / sum(plain_s):.1f}",
+    }
+
+
+def questions() -> dict[str, list[ProblemRow]]:
+    return {title: problems(name)[: NUM_QUESTIONS[name]] for name, title in SETS.items()}
+
+
+def table(records: Records) -> Table:
+    """A cell with two figures has the median and the worst."""
+    sets = {title: [records[row.id] for row in rows] for title, rows in questions().items()}
+    return Table.of(line(title, found) for title, found in (sets | {"all": list(chain(*sets.values()))}).items())
 
 
 def main() -> None:
-    args = options(__doc__, url="http://127.0.0.1:8000", skip=0)
-    plain = started(drafts=False)
-    plain_sample(plain, WARM_UP, max_tokens=1)  # each then has its prompt in the cache
-    solved(args.url, WARM_UP, n=2, max_tokens=1)
-    outcomes: dict[str, list[Outcome]] = {PLAIN: [], SERVED: []}
-    for question, expected in islice(questions().items(), args.skip, None):
-        outcomes[PLAIN].append(timed_plain(plain, question, expected))
-        outcomes[SERVED].append(timed_solve(args.url, question, expected))
-        print(question, "; ".join(f"{name}: {done[-1]}" for name, done in outcomes.items()), sep="\n  ", flush=True)
-    print(Table.of([{"asked": name, **summary(done, outcomes[PLAIN])} for name, done in outcomes.items()]))
+    args = options(__doc__, url="http://127.0.0.1:8000", records=Path("build/timings.jsonl"))
+    records = Records(args.records)
+    for row in chain.from_iterable(zip_longest(*questions().values())):
+        if row is not None and row.id not in records:
+            records.add(row.id, **timed(row, args.url))
+            print(records[row.id], flush=True)
+    print(table(records))
 
 
 if __name__ == "__main__":
