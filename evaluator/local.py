@@ -31,7 +31,7 @@ class Weights(NamedTuple):
 RAW = Weights(0.0, 1.0, 0.0)
 # `python -m lab.studies.local_verifier` fits the weights on validation problems.
 DEFAULT_WEIGHTS = Weights(6.83, 0.96, -4.68)
-OPENVINO_WEIGHTS = DEFAULT_WEIGHTS  # until `python -m lab.studies.batched.weights` has run
+OPENVINO_WEIGHTS = Weights(7.47, 1.02, -4.47)  # `python -m lab.studies.batched.weights`
 MIN_SCORE = 0.3
 # The verifier learned only from worked solutions, and approves a text in which it finds no mistake.
 MAX_SCORES: dict[Effort, float] = {"no answer": 0.05, "bare answer": 0.5, "worked": 1.0}
