@@ -9,7 +9,10 @@ import pandas
 import pytest
 
 import quorum
+from lab.benchmarks import bench_questions
 from lab.studies import rerankers, verifiers
+from lab.studies.batched import records as batched
+from lab.studies.batched import weights
 from lab.studies.local_verifier import shipped
 from lab.studies.local_verifier.record import recorded_sets
 from lab.studies.own_mistakes import curve
@@ -20,7 +23,9 @@ from lab.studies.recalculation import applied
 from lab.studies.recalculation.problems import TEST_SETS
 from lab.studies.results import PROBE, graded
 from lab.studies.served import breakdown, development, held_out, model
+from lab.studies.served.records import Records
 from lab.studies.words.full import stages
+from quorum.evaluator.local import OPENVINO_WEIGHTS
 from quorum.reranking.display.numbers import percent
 from tests.conditions import data_file, unpublished_file
 
@@ -137,6 +142,16 @@ def test_make_serve():
     assert shown(RESULTS, "What does `make serve` gain?") == [row[1:] for row in served_rows()]
     assert shown(SERVED, "Where the time and the mistakes are") == figures(breakdown.table())
     assert shown(SERVED, "The development sets") == figures(development.table())
+
+
+def test_the_real_timings():
+    timings = bench_questions.table(Records(batched.DATA / "timings.jsonl"))
+    assert shown(RESULTS, "How fast is the local model?") == figures(timings)
+
+
+def test_the_weights_on_openvino_are_the_fitted_ones(monkeypatch):
+    monkeypatch.setattr(batched, "OpenVinoEngine", lambda: pytest.fail("a verdict is missing"))
+    assert weights.fitted(weights.both_engines()[1]) == OPENVINO_WEIGHTS
 
 
 def test_recalculation():
