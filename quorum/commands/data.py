@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from quorum.samples import ReadCounts
 
 ARITH = "arith"
-EVERYDAY = "everyday"
 PROGRAM_SETS = ("gsm-python", "mathqa-python", "mathqa-python-unfiltered")
 PRM800K = "prm800k"
 USUAL_SPLITS = ("train", "validation", "test")
@@ -38,9 +37,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "name",
         metavar="NAME",
-        help="arith (generated word problems), everyday (generated short questions), gsm8k, math, math500, svamp, "
-        "asdiv, prm800k, gsm-python, mathqa-python, mathqa-python-unfiltered, humaneval, mbpp, apps, or a file of "
-        "problems, which may have a slice, as in p.csv[:40]",
+        help="arith (generated word problems), gsm8k, math, math500, svamp, asdiv, prm800k, gsm-python, mathqa-python, "
+        "mathqa-python-unfiltered, humaneval, mbpp, apps, or a file of problems, which may have a slice, as in "
+        "p.csv[:40]",
     )
     parser.add_argument("-i", "--input", type=Path, nargs="+", metavar="FILE", help="files of the set; - is stdin")
     parser.add_argument("-o", "--output", type=Path, metavar="FILE", help=f"{OUTPUT_HELP} (default: stdout)")
@@ -49,10 +48,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="train, validation or test; arith also has numbers (default: train, test for humaneval, all for files)",
     )
     parser.add_argument("--limit", type=positive, metavar="L", help="write only the first L problems (default: all)")
-    parser.add_argument(
-        "--seed", type=int, default=0, help="seed of arith, everyday and the splits of *-python (default: 0)"
-    )
-    arith = parser.add_argument_group("arith and everyday")
+    parser.add_argument("--seed", type=int, default=0, help="seed of arith and the splits of *-python (default: 0)")
+    arith = parser.add_argument_group("arith")
     arith.add_argument(
         "--style", choices=("terse", "fine"), default="terse", help="short or detailed solutions (default: terse)"
     )
@@ -86,7 +83,7 @@ def run(args: argparse.Namespace) -> int:
     rows = itertools.islice(_kept(_rows(args, counts, converted), args.exclude, left_out), args.limit)
     to_stdout = args.output is None or args.output == STDIN
     check_output_name(args.output)
-    if not to_stdout and args.name in (ARITH, EVERYDAY) and args.limit is None:
+    if not to_stdout and args.name == ARITH and args.limit is None:
         raise InputError(f"{args.name} never ends, so a file needs --limit, such as --limit 10000.")
     read = [file_and_slice(path)[0] for path in (*(args.input or [Path(args.name)]), *args.exclude)]
     read = [path for path in read if path == STDIN or path.exists()]
@@ -107,13 +104,12 @@ def with_problem_sets[Recipe: BaseModel](recipe: Recipe) -> Recipe:
     """The recipe with files in place of its named sets, which may be generated ones such as `arith:train[:1000]`."""
     from quorum.problems.named import with_problem_files
 
-    def generated(name: str, style: str, split: str, start: int, limit: int) -> "Iterator[ProblemRow]":
+    def generated(style: str, split: str, start: int, limit: int) -> "Iterator[ProblemRow]":
         unused = dict.fromkeys(("input", "fields", "hub", "part"))
-        asked = argparse.Namespace(name=name, style=style, split=split, start=start, limit=limit, seed=0, **unused)
+        asked = argparse.Namespace(style=style, split=split, start=start, limit=limit, seed=0, **unused)
         return _generated(asked)
 
-    styles = {"": "terse", "-fine": "fine"}
-    sets = {name + end: partial(generated, name, style) for name in (ARITH, EVERYDAY) for end, style in styles.items()}
+    sets = {ARITH: partial(generated, "terse"), f"{ARITH}-fine": partial(generated, "fine")}
     return with_problem_files(recipe, generated=sets)
 
 
@@ -130,10 +126,10 @@ def _kept(rows: "Iterable[ProblemRow]", excluded: list[Path], left_out: list[str
 
 
 def _rows(args: argparse.Namespace, counts: "ReadCounts", converted: "Conversion") -> "Iterator[ProblemRow]":
-    if args.name in (ARITH, EVERYDAY):
+    if args.name == ARITH:
         return _generated(args)
     if args.style != "terse" or args.start or args.part:
-        raise InputError(f"--style, --start and --part only work with {ARITH} and {EVERYDAY}. Remove them.")
+        raise InputError(f"--style, --start and --part only work with {ARITH}. Remove them.")
     if args.name in PROGRAM_SETS:
         return _with_programs(args, counts, converted)
     if args.name == PRM800K:
@@ -144,7 +140,7 @@ def _rows(args: argparse.Namespace, counts: "ReadCounts", converted: "Conversion
     if problem_set is None and args.input:
         raise InputError(f"--input needs the name of a set, got {args.name!r}. Use one of {', '.join(SETS)}.")
     if problem_set is None and args.name != "-" and not file_and_slice(Path(args.name))[0].exists():
-        names = ", ".join((ARITH, EVERYDAY, *SETS, PRM800K, *PROGRAM_SETS))
+        names = ", ".join((ARITH, *SETS, PRM800K, *PROGRAM_SETS))
         raise InputError(f"there is no set or file {args.name!r}. Sets: {names}.")
     if args.input or problem_set is None:
         if args.hub:
@@ -193,22 +189,14 @@ def _prm800k(args: argparse.Namespace, counts: "ReadCounts") -> "Iterator[Proble
 
 
 def _generated(args: argparse.Namespace) -> "Iterator[ProblemRow]":
-    from quorum.problems.arith import SPLITS, arith_problems, everyday_problems
+    from quorum.problems.arith import SPLITS, arith_problems
 
     if args.input or args.fields or args.hub:
-        raise InputError(f"{args.name} generates its problems, so it takes no --input, --field or --hub.")
+        raise InputError(f"{ARITH} generates its problems, so it takes no --input, --field or --hub.")
     split = args.split or "train"
-    if args.name == ARITH:
-        if split not in SPLITS:
-            raise unknown("split", split, SPLITS)
-        return arith_problems(
-            split, seed=args.seed, style=args.style, start=args.start, limit=args.limit, part=args.part
-        )
-    if split not in USUAL_SPLITS:
-        raise unknown("split", split, USUAL_SPLITS)
-    if args.part:
-        raise InputError(f"--part only works with {ARITH}. Remove it.")
-    return everyday_problems(split, seed=args.seed, style=args.style, start=args.start, limit=args.limit)
+    if split not in SPLITS:
+        raise unknown("split", split, SPLITS)
+    return arith_problems(split, seed=args.seed, style=args.style, start=args.start, limit=args.limit, part=args.part)
 
 
 def _part(text: str) -> tuple[int, int]:

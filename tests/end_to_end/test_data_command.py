@@ -115,7 +115,7 @@ def test_what_is_also_in_the_test_set_is_left_out(
         (["arith", "--input", "a.jsonl"], "arith generates its problems, so it takes no --input"),
         (
             ["nowhere.jsonl"],
-            "there is no set or file 'nowhere.jsonl'. Sets: arith, everyday, gsm8k, math, math500, svamp, asdiv",
+            "there is no set or file 'nowhere.jsonl'. Sets: arith, gsm8k, math, math500, svamp, asdiv",
         ),
         (["gsm8k", "--input", "nowhere.jsonl"], "nowhere.jsonl: no such file or folder"),
         (["gsm8k", "--field", "problem=q"], "--field only works with files"),
