@@ -8,11 +8,11 @@ theme:
 markdown_extensions: [tables, pymdownx.highlight, pymdownx.superfences, toc: {permalink: true}]
 nav:
   - README.md
-  - Start: [docs/README.md, docs/paper-table.md, docs/own-csv.md, docs/tutorial.md, docs/concepts.md]
-  - Solve: [docs/solve.md, docs/model-servers.md, docs/methods.md, docs/serving.md]
+  - Start: [docs/README.md, docs/paper-table.md, docs/own-csv.md, docs/tutorial.md]
+  - Solve: [docs/solve.md, docs/serving.md]
   - Measure: [docs/report.md, docs/formats.md, docs/answers.md, docs/planning.md]
-  - Rerank: [docs/choosing.md, docs/reranker.md, docs/evaluator.md, docs/bulk.md]
-  - Train: [docs/training.md, docs/problems.md]
-  - Reference: [docs/commands.md, docs/http.md, docs/settings.md, docs/options.md, docs/api.md, docs/python.md]
+  - Rerank: [docs/choosing.md, docs/evaluator.md, docs/bulk.md]
+  - Train: [docs/training.md]
+  - Reference: [docs/commands.md, docs/http.md, docs/settings.md, docs/options.md, docs/python.md]
   - Measurements: [docs/results.md, docs/benchmarks.md]
-  - The project: [docs/papers.md, docs/architecture.md, CONTRIBUTING.md, SECURITY.md, CHANGELOG.md]
+  - The project: [docs/architecture.md, CONTRIBUTING.md, SECURITY.md, CHANGELOG.md]

@@ -1,4 +1,4 @@
-"""Grade, rerank and solve math problems: `quorum.report("samples.jsonl")`. docs/api.md has examples.
+"""Grade, rerank and solve math problems: `quorum.report("samples.jsonl")`. docs/python.md has examples.
 
 Each function loads on first use, so `import quorum` is instant.
 """

@@ -1,4 +1,4 @@
-"""Reward functions for reinforcement learning with TRL, verl and verifiers. docs/api.md has examples.
+"""Reward functions for reinforcement learning with TRL, verl and verifiers. docs/python.md has examples.
 
 A reward is 1.0 for a solution whose final answer equals the expected one, and 0.0 for any other. Grading uses no
 signals and no processes, so every function works in threads, worker processes and event loops.

@@ -1,7 +1,7 @@
 """The solutions that the model learns from, collected from its own samples, and the file that stores them.
 
 Source: arXiv:2205.14318, ICLR 2023 version, algorithms 1 and 3, section 3.3.2, and the authors' code
-(microsoft/TraceCodegen, `gpt_stmt_partial_mml_model.py`). docs/papers.md lists the differences.
+(microsoft/TraceCodegen, `gpt_stmt_partial_mml_model.py`). docs/architecture.md lists the differences.
 """
 
 import hashlib

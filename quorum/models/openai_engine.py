@@ -1,6 +1,6 @@
 """Any server with OpenAI's API: vLLM, SGLang, llama.cpp, Ollama, LM Studio, hosted models.
 
-Servers differ in what they support; docs/model-servers.md has a table.
+Servers differ in what they support; docs/solve.md has a table.
 """
 
 import contextlib

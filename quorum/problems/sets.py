@@ -36,7 +36,7 @@ class ProblemRow(BaseModel):
         template: the template that the problem was made from, if any.
         split: train, validation, test, or another name that the set uses.
         tests: unit tests, if solutions are Python programs: code that raises an error if the program is wrong, or
-            inputs with the outputs that a script must print for them. See docs/problems.md.
+            inputs with the outputs that a script must print for them. See docs/answers.md.
         entry_point: the function that the tests call.
         starter: the start of that function, which a model may continue.
     """

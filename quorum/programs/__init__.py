@@ -1,4 +1,4 @@
-"""Run Python programs that a model wrote, with the state after every step. Docs: docs/problems.md.
+"""Run Python programs that a model wrote, with the state after every step. Docs: docs/answers.md.
 
 Start with `execution.py`, the restricted interpreter. `sandbox.py` runs all other Python: with unit tests
 (`testing.py`), or call by call while a model writes (`interpreter.py`).

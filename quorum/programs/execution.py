@@ -245,7 +245,7 @@ class Execution:
     Attributes:
         status: "value" if the program ended with a number in `answer`, "timeout" if it ran out of steps, and "error"
             for everything else: wrong syntax, an exception, no answer, a size limit, or something outside the language
-            (docs/problems.md).
+            (docs/answers.md).
         answer: the value of the variable `answer`, a finite int (up to 4,096 bits) or float. None unless the status is
             "value". True, "5" and [5] are not answers.
         states: the state after each completed step, as a number in [0, 2**64); see `states.py`. A program that fails in
@@ -282,7 +282,7 @@ def execute(source: str) -> Execution:
     from the C library.
 
     Args:
-        source: the program, in the language of docs/problems.md. It stores its answer in the variable `answer`.
+        source: the program, in the language of docs/answers.md. It stores its answer in the variable `answer`.
 
     Source: programs and states as in arXiv:2205.14318, section 3.
     """

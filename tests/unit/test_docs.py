@@ -34,7 +34,7 @@ def test_paths_and_links_exist(page: Path) -> None:
 
 def test_the_table_of_the_papers_names_what_its_files_have() -> None:
     """The test above checks that the files and recipes exist."""
-    targets = re.findall(r"`([\w/]+\.py)` \| `(\w+)` \|", (DOCS / "papers.md").read_text(encoding="utf-8"))
+    targets = re.findall(r"`([\w/]+\.py)` \| `(\w+)` \|", (DOCS / "architecture.md").read_text(encoding="utf-8"))
     assert len(targets) >= 20
     assert [(path, name) for path, name in targets if not re.search(rf"\b{name}\b", (ROOT / path).read_text())] == []
 

@@ -1,6 +1,6 @@
 """The requests that model servers understand, corrected from their own error messages.
 
-`docs/model-servers.md` has a table of servers, and `tests/golden/servers` has their errors and replies.
+`docs/solve.md` has a table of servers, and `tests/golden/servers` has their errors and replies.
 """
 
 import re
