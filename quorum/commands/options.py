@@ -73,7 +73,7 @@ class _Tools(Collection[str]):
         return iter(IMPORTERS)
 
     def __contains__(self, name: object) -> bool:
-        return name in iter(self)
+        return any(name == known for known in self)
 
     def __len__(self) -> int:
         return sum(1 for _ in self)
