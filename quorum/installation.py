@@ -21,22 +21,23 @@ _PROJECTS = {"sklearn": "scikit-learn"}  # packages whose project has another na
 
 
 def dependencies() -> dict[str, str | None]:
-    """Each dependency with its extra; None for the core, which comes first. Leaves out those for tests.
+    """Each dependency with its extra; None for the core, which comes first. Empty if Quorum is not installed.
 
-    Empty if Quorum is not installed.
+    Leaves out those for tests, and those for another system, processor or Python.
     """
+    from packaging.requirements import Requirement
+
     try:
         requirements = requires(DISTRIBUTION) or []
     except PackageNotFoundError:
         return {}
     found: dict[str, str | None] = {}
-    for requirement in requirements:
-        name = re.split(r"[^\w.-]", requirement, maxsplit=1)[0]
-        extra = re.search(r'extra == "([^"]+)"', requirement)
-        system = re.search(r'sys_platform == "([^"]+)"', requirement)
-        is_for_users = name != DISTRIBUTION and (extra is None or extra[1] != "dev")
-        if is_for_users and (system is None or system[1] == sys.platform):
-            found[name] = extra[1] if extra else None
+    for requirement in map(Requirement, requirements):
+        named = re.search(r'extra == "([^"]+)"', str(requirement))
+        extra = named[1] if named else None
+        applies = requirement.marker is None or requirement.marker.evaluate({"extra": extra or ""})
+        if applies and requirement.name != DISTRIBUTION and extra != "dev":
+            found[requirement.name] = extra
     return dict(sorted(found.items(), key=lambda item: item[1] or ""))
 
 

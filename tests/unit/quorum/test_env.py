@@ -31,6 +31,13 @@ def test_lists_dependencies_with_their_extra_and_the_core_first() -> None:
     assert not {"quorum-math", "pytest"} & set(extras)
 
 
+def test_a_dependency_for_another_machine_is_not_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+    markers = ('python_version < "3"', 'platform_machine == "abacus"', 'sys_platform == "none"', 'python_version > "3"')
+    lines = [f'package{i}>=1; ({marker}) and extra == "local"' for i, marker in enumerate(markers)]
+    monkeypatch.setattr("quorum.installation.requires", lambda _: lines)
+    assert dependencies() == {"package3": "local"}
+
+
 def test_every_extra_has_its_purpose() -> None:
     assert set(dependencies().values()) <= set(PURPOSES)
 
