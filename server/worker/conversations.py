@@ -54,9 +54,9 @@ def with_chat(
     is_in_process = isinstance(generator, JobSampler)
     if is_in_process and (messages or asked.keys() - {"stop", TEMPLATE_OPTIONS, *_OWN_PARAMS}):
         raise TaskRefused(
-            "The request needs a generator behind a URL. This one takes no `response_format`, tool results or "
-            f"prefill, and beyond the options of a vote only `stop`, `top_k`, `min_p`, `presence_penalty` and "
-            f"`{TEMPLATE_OPTIONS}`."
+            "The request needs a generator behind a URL, a GGUF file or `local`. This one takes no `response_format`, "
+            "tool results or prefill, and beyond the options of a vote only `stop`, `top_k`, `min_p`, "
+            f"`presence_penalty` and `{TEMPLATE_OPTIONS}`."
         )
     options = replace(options, notes=(*chat.get("notes", ()), *options.notes))
     if messages and options.max_risk is not None:
