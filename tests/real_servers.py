@@ -26,7 +26,7 @@ params.n_parallel, params.kv_unified = 4, True  # what the program llama-server 
 params.cpuparams.n_threads = params.cpuparams_batch.n_threads = 1
 params.endpoint_metrics = True
 server = xllamacpp.Server(params)
-print("Listening on", server.listening_address, flush=True)
+os.write(1, f"Listening on {server.listening_address} ".encode())  # in one piece: llama.cpp logs to the same file
 sys.stdin.read()
 os._exit(0)
 """
