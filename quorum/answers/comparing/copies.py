@@ -38,7 +38,10 @@ _OPERATORS = {
     "to the power of": "^", "factorial": "!", "square root of": r"\sqrt",
 }  # fmt: skip
 _OPERATOR = regex(rf"(?<!\\)\b(?:{'|'.join(_OPERATORS)})\b")
-_NOTATION = regex(r"(?<=[\dA-F)]) ?_ ?\{? ?(?!10\b)(\d+)|\\(overline) ?\{? ?\d")  # a base, or a repeating decimal
+_PADDING = r"(?:[\s{(]|\\[,;!]|\\(?:text|mathrm))*+"
+_NOTATION = regex(  # a base, or a repeating decimal
+    rf"(?<=[\dA-F)]){_PADDING}_{_PADDING}(?!10\b)(\d+)|\\(overline){_PADDING}\d"
+)
 _NUMERAL = regex(r"\.\d*\\overline\{?\d+|(?<![\w.])(?<!_\{)(?=[A-F]*\d|[A-F]+_)[\dA-F]++(?!\.\d*\\overline)")
 _ASKS_WHICH = regex(
     r"\bwhich (?:\w+ )?(?:is|of)\b[^.?]{0,200}\b(?:larg|small|great|bigg|le[as]s)|\bwho has (?:more|less|fewer)\b"
