@@ -15,6 +15,7 @@ from quorum.answers.comparing.keys import IN_ORDER, canonical, key_of, syntax_tr
 from quorum.answers.comparing.numeric import INTEGER_LETTERS
 from quorum.answers.comparing.order import asks_order
 from quorum.answers.comparing.puzzles import INTEGER, graded_puzzle
+from quorum.answers.comparing.rounding import as_rounded
 from quorum.answers.guard import guarded
 from quorum.answers.parsing import nodes
 from quorum.answers.parsing.cleaning import clean
@@ -80,7 +81,7 @@ def _in_asked_form(answer: str, problem: str, expected: str | None) -> str:
     answer = _with_separators_decided(answer, problem, expected)
     if expected and max(len(answer), len(expected)) <= _MAX_REWRITTEN:
         answer = without_echo(answer, problem, expected)
-        answer = _as_code_list(_as_rounded(answer, problem, expected), problem, expected)
+        answer = _as_code_list(as_rounded(answer, problem, expected), problem, expected)
     if (
         expected
         and max(len(answer), len(expected)) <= _MAX_REWRITTEN
@@ -141,36 +142,6 @@ def _with_separators_decided(answer: str, problem: str, expected: str | None) ->
     if expected is None:
         return converted if _SHOWS_SEPARATORS.search(problem) else answer
     return answer if key_of(answer) == key_of(as_in(expected, problem)) else converted
-
-
-_ASKS_ROUNDED = regex(
-    r"\b(?:approximat|(?<!\ban )estimate|(?<!repeating )decimal|significant (?:fig|dig)|(?<!\bis the )nearest"
-    r"|rounded\b|round(?=[.,)]|\Z| (?:to|off|up|down|your|the|it|this|that|each|all|any|answers?|results?|final)\b"
-    r"| \W?\d))",
-    re.IGNORECASE,
-)
-_NO_ROUNDING = regex(
-    r"(?:\bnot|n['’]t|\bwithout) (?:\w+ ){0,2}(?:round|decimal|approximat)(?![^.]*(?:intermediate|until))"
-    r"|\b(?:first|second|third|next|last|final|each|a) round\b"
-    r"|\bdistance\b[^.?]{0,60}\bto the nearest (?:corner|point)",
-    re.IGNORECASE,
-)
-
-
-def asks_rounded(problem: str) -> bool:
-    """Whether a problem asks for a rounded value. "A round table" and "do not round" do not."""
-    return _ASKS_ROUNDED.search(_NO_ROUNDING.sub(" ", problem)) is not None
-
-
-_APPROXIMATELY = regex(r"(?:≈|\\approx)(?=[^=,]*\Z)")
-
-
-def _as_rounded(answer: str, problem: str, expected: str) -> str:
-    """Both sides of an expected `sin(2.5) ≈ 0.598` are right, but only the second if the problem asks to round."""
-    if not _APPROXIMATELY.search(expected) or len(items(clean(expected))) > 1:
-        return answer
-    own, wanted = (_APPROXIMATELY.split(clean(text))[-1].strip() for text in (answer, expected))
-    return own if asks_rounded(problem) else expected if key_of(own) == key_of(wanted) else answer
 
 
 _CODE_LIST = regex(r"\[([^][()]+,[^][()]+)\]")

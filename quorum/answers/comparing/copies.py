@@ -213,6 +213,8 @@ def _result(node: Node | None, key: str) -> Node | None:
     match node:
         case nodes.Sequence(items=(inner,)) | nodes.Braces(content=inner):
             return _result(inner, key)
+        case nodes.Relation(operators=("approx",), operands=(exact, _)) if _key(exact) == key:
+            return exact
         case nodes.Relation(operands=(first, *middle, last)):
             if _key(last) == key and (middle or nodes.is_name(first) or _key(first) == key):
                 return last

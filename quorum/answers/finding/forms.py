@@ -10,11 +10,11 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Literal, NamedTuple
 
-from quorum.answers.comparing.asked import asks_rounded
 from quorum.answers.comparing.choices import choice_texts, has_choices
+from quorum.answers.comparing.rounding import approximation, asks_rounded
 from quorum.answers.finding.boxes import find_boxes
-from quorum.answers.finding.phrases import chosen_letter, first_form
-from quorum.answers.parsing.names import items
+from quorum.answers.finding.phrases import chosen_letter, repeats
+from quorum.answers.parsing.names import is_name, items
 from quorum.answers.parsing.units import DATE
 from quorum.answers.patterns import regex
 
@@ -80,7 +80,14 @@ _ASKS_TOTAL = regex(r"\ball\b[^?]{1,200}\b(?:give|enter|submit|report) (?:only )
 _ALTERNATIVES = regex(r"\b(?:[A-Za-z]+, ){0,4}[A-Za-z]+,? or (?:an? )?[A-Za-z]+(?=[?.:])")
 _PROPERTIES = {"the parity of": ["even", "odd"], "the sign of": ["positive", "negative"]}
 _ASKS_NUMBER = regex(r"\b(?:how|what|find|compute|calculate|count|probability|number of)\b", re.IGNORECASE)
-_ROUNDED = regex(r"\s?(?:≈|\\approx)\s?(-?\d+\.\d+)(?=[\s.$}]*(?:\\[])]|[a-z]|\Z))")
+_ROUNDED = regex(
+    r"\s?(?:≈|\\approx)\s?(-?(?:\\?\$\s?|[€£¥₹])?\d++(?:(?:,|\{,\})\d{3}(?!\d))*+(?:[.,]\d++)?+"
+    r"(?:\s?(?:×|\\times|\\cdot)\s?10\^(?:\{-?\d+\}|-?\d+))?+"
+    r"(?:\s?(?:\\?%|[€°]|\^\\circ|\^\{\\circ\}))?+"
+    r"(?:(?:\s|\\[ ,;])*\\(?:text|mathrm)\{[^{}]*\}(?:\^\d|\^\{\d\})?)?+)"
+    r"(?=[\s$}*]*(?:\\[])]|[.,;](?!\S)|[^\W\d_]|\Z))"
+)
+_CLOSING_DOLLAR = regex(r"(?<=[\d}%])\$")
 _QUESTION_REACH = 1_000  # characters at the end of a problem
 
 Kind = Literal["value", "verdict", "date", "letter", "words"]
@@ -162,10 +169,12 @@ def offered_words(text: str, problem: str) -> str | None:
 
 def rounded_form(answer: str, text: str, problem: str) -> str:
     """Of `sin(2.5) ≈ 0.598`, the second is the answer if the problem asks to round."""
-    exact = first_form(answer) if "≈" in answer or "approx" in answer else answer
-    place = text.rfind(exact, -_REACH)
-    rounded = _ROUNDED.match(text, place + len(exact)) if place >= 0 else None
-    return rounded[1] if rounded and asks_rounded(problem) else answer
+    stated = approximation(answer) if "≈" in answer or "approx" in answer else None
+    if stated and stated.exact and not is_name(stated.exact):
+        return _CLOSING_DOLLAR.sub("", stated.rounded) if asks_rounded(problem) else answer
+    place = text.rfind(answer, -_REACH)  # finding the answer may have dropped its rounded value
+    rounded = _ROUNDED.match(text, place + len(answer)) if place >= 0 else None
+    return rounded[1] if rounded and asks_rounded(problem) and repeats(answer, rounded[1]) else answer
 
 
 def all_parts(num_parts: int | None, text: str, start: int) -> str | None:
