@@ -359,6 +359,13 @@ _AS_NUMBER = {"yes": "1", "true": "1", "no": "0", "false": "0"}
 _GLOSS = regex(
     r"(?P<number>\d{1,9})(?:\s|\\[ ,;]|\\quad|\\text\{){1,4}\((?:\\text\{)?(?P<words>[A-Za-z -]{2,40})\}?\)\}?"
 )
+_PRECISION = regex(  # a remark such as (approx.), (rounded) or (3 s.f.)
+    r"(?<=[^\s(])(?:\s|\\[ ,;]|\\quad){0,4}(?:\\text\{\s?)?\((?:\\text\{)?"
+    r"(?:approx(?:imate(?:ly)?|\.)?|exact(?:ly)?|rounded(?: up| down| off)?"
+    r"|(?<![\w)}]\()(?:to )?\d ?(?:s\.? ?f|d\.? ?p)\.?)"  # x(2dp) is a product
+    r"\}?\)\}?\Z",
+    re.IGNORECASE,
+)
 _WRAPPED = regex(r"\\(?:text|textbf|textit|mbox|textrm|textnormal)\s*\{([^{}]*)\}")
 _BASED = regex(r"\(?([0-9A-Z]{1,200})\)?_\{?(1[1-9]|2[0-9]|3[0-6])\}?")
 _RAISED = r"\s*+\^?\s*+\{?\s*+(?:\\(?:text\w*|mathrm|rm)\s*+\{?\s*+)?"
@@ -446,8 +453,11 @@ def _bare(text: str) -> str:
 
 
 def _without_gloss(cleaned: str) -> str:
-    """`1 (yes)` is 1 and `5 (five)` is 5, but `1 (no)` says two things."""
-    found = _GLOSS.fullmatch(cleaned) if "(" in cleaned else None
+    """`1 (yes)` is 1, `5 (five)` is 5 and `1.41 (rounded)` is 1.41, but `1 (no)` says two things."""
+    if "(" not in cleaned:
+        return cleaned
+    cleaned = _PRECISION.sub("", cleaned)
+    found = _GLOSS.fullmatch(cleaned)
     if found is None:
         return cleaned
     words = found["words"].lower()
