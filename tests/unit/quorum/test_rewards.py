@@ -3,14 +3,14 @@
 import asyncio
 import math
 import multiprocessing
-import threading
+import subprocess
+import sys
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from functools import partial
 from types import SimpleNamespace
 
 import pytest
 
-from quorum.answers.parsing.exact import precision
 from quorum.errors import InputError
 from quorum.rewards import _warn_of_missing_answer, compute_score, correct, correct_answer
 from tests.hostile_texts import HOSTILE
@@ -87,27 +87,34 @@ def test_threads_and_processes_give_the_same_rewards() -> None:
         assert list(processes.map(score, HARD, chunksize=60)) == expected
 
 
+FORK_WHILE_GRADING = r"""
+import faulthandler, multiprocessing, sys, threading
+from quorum.answers.parsing.exact import precision
+from quorum.rewards import compute_score
+
+def grade_slowly():
+    with precision(64):
+        is_grading.set()
+        threading.Event().wait()
+
+def grade():
+    faulthandler.dump_traceback_later(float(sys.argv[1]), exit=True)
+    compute_score("math", r"\sqrt{7}", r"\sqrt{5}")
+
+is_grading = threading.Event()
+threading.Thread(target=grade_slowly, daemon=True).start()
+is_grading.wait()
+child = multiprocessing.get_context("fork").Process(target=grade)
+child.start()
+child.join()
+sys.exit(child.exitcode)
+"""
+
+
 @pytest.mark.skipif("fork" not in multiprocessing.get_all_start_methods(), reason="needs fork")
-@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_a_process_forked_while_another_thread_grades_does_not_hang() -> None:
-    is_grading, is_done = threading.Event(), threading.Event()
-
-    def grade_slowly() -> None:
-        with precision(64):
-            is_grading.set()
-            is_done.wait()
-
-    thread = threading.Thread(target=grade_slowly)
-    thread.start()
-    is_grading.wait()
-    child = multiprocessing.get_context("fork").Process(target=compute_score, args=("math", r"\sqrt{7}", r"\sqrt{5}"))
-    child.start()
-    child.join(HANGS_S)
-    is_done.set()
-    thread.join()
-    has_ended = child.exitcode == 0
-    child.kill()
-    assert has_ended
+    """In a new interpreter, because this one also has the threads and locks of every library that a test has used."""
+    subprocess.run([sys.executable, "-c", FORK_WHILE_GRADING, str(HANGS_S)], check=True)
 
 
 @pytest.mark.parametrize("cut", ["Six rows have 42", r"So \boxed{42}. Wait, I should check.", "The answer is 42. Or"])
