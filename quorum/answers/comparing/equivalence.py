@@ -93,7 +93,7 @@ class LiveClusters:
     def number(self, answer: str) -> int:
         form = canonical(answer, self._policy)
         for number, members in enumerate(self._clusters):
-            if all(member.key == form.key and _units_agree(member, form) for member in members):
+            if all(member.key == form.key and member.units_agree(form) for member in members):
                 members.add(form)
                 return number
         self._clusters.append({form})
@@ -142,11 +142,7 @@ def _completed(unit: Unit | None, stated: Mapping[Unit, int]) -> Powers | None:
     return None if unit is None else unit.powers
 
 
-def _units_agree(one: Canonical, other: Canonical) -> bool:
-    return one.unit is None or other.unit is None or one.unit.matches(other.unit)
-
-
 def _compare(answer: Canonical, expected: Canonical, policy: Policy) -> Grade:
     if answer.key == expected.key or (policy.tolerance and is_within(answer.key, expected.key, str(policy.tolerance))):
-        return Grade.EQUAL if _units_agree(answer, expected) else Grade.UNEQUAL
+        return Grade.EQUAL if answer.units_agree(expected) else Grade.UNEQUAL
     return Grade.UNEQUAL if answer.decided and expected.decided else Grade.UNKNOWN

@@ -395,6 +395,9 @@ class Canonical:
     decided: bool
     unit: Unit | None = None
 
+    def units_agree(self, other: Canonical) -> bool:
+        return self.unit is None or other.unit is None or self.unit.matches(other.unit)
+
 
 def canonical(text: str, policy: Policy) -> Canonical:
     """Compute the canonical form of an answer. It depends only on the text and the policy."""

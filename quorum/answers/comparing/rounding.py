@@ -37,7 +37,7 @@ class Approximation(NamedTuple):
     rounded: str
 
 
-_APPROXIMATION = regex(r"(.*)(?:≈|\\approx(?![a-z]))([^=]+)", re.DOTALL)
+_APPROXIMATION = regex(r"(?>(.*)(?:≈|\\approx(?![a-z])))([^=]+)", re.DOTALL)
 _THOUSANDS = regex(r"(?<=\d),(?=\d{3}(?!\d))")
 
 
@@ -52,14 +52,15 @@ def approximation(answer: str) -> Approximation | None:
 def as_rounded(answer: str, problem: str, expected: str) -> str:
     """Both sides of an expected `sin(2.5) ≈ 0.598` are right, but only the second if the problem asks to round."""
     if (result := _unconfirmed_result(expected)) is not None:
-        return expected if key_of(answer) == key_of(result) else answer
+        return result if key_of(answer) == key_of(expected) else answer
     wanted = approximation(clean(expected))
     if wanted is None:
         return answer
     own = approximation(clean(answer)) or Approximation("", answer)
     if asks_rounded(problem):
         return own.rounded
-    is_same = key_of(own.rounded) == key_of(wanted.rounded) and not _differ(own.exact, wanted.exact)
+    one, other = canonical(own.rounded, Policy()), canonical(wanted.rounded, Policy())
+    is_same = one.key == other.key and one.units_agree(other) and not _differ(own.exact, wanted.exact)
     return expected if is_same else answer
 
 
@@ -86,7 +87,7 @@ def _unconfirmed_result(expected: str) -> str | None:
     if not isinstance(tree, nodes.Relation) or tree.operators != ("=",):
         return None
     calculation, result = tree.operands
-    if isinstance(calculation, nodes.Number) or nodes.variables(result):
+    if isinstance(calculation, nodes.Number) or nodes.variables(tree):
         return None
     has_convention = any(isinstance(part, nodes.Apply | nodes.Degree) for part in nodes.walk(tree))
     try:
