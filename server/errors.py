@@ -110,9 +110,18 @@ def _field_error(error: Any, models: Mapping[str, Any]) -> dict[str, str]:
     name, location = str(location[-1]), location[:-1]  # the name comes from the request, so it is not repeated
     if name in OPTIONS and not location:
         return {"pointer": "", "detail": SERVER_OPTION.format(name)}
-    known = list(model.model_fields) if model and not location else []
-    near = difflib.get_close_matches(name, known, n=1) if len(name) <= 40 else []
+    near = difflib.get_close_matches(name, _field_names(model, location), n=1) if len(name) <= 40 else []
     return {"pointer": _pointer(location), "detail": "Unknown field." + (f" Did you mean `{near[0]}`?" if near else "")}
+
+
+def _field_names(annotation: Any, location: tuple[int | str, ...]) -> list[str]:
+    """The fields that the object at a location may have."""
+    models = _models(annotation).values()
+    fields = {name: field for model in models for name, field in getattr(model, "model_fields", {}).items()}
+    path = tuple(part for part in location if isinstance(part, str))  # without positions in lists
+    if not path:
+        return list(fields)
+    return _field_names(fields[path[0]].annotation, path[1:]) if path[0] in fields else []
 
 
 def _pointer(location: tuple[int | str, ...]) -> str:

@@ -114,6 +114,15 @@ def test_an_unknown_field_is_not_repeated_but_gets_a_suggestion() -> None:
     assert error["detail"] == "Unknown field. Did you mean `strategy`?"
 
 
+@pytest.mark.parametrize(
+    ("field", "suggestion"),
+    [("scor", " Did you mean `score`?"), ("Text", " Did you mean `text`?"), ("stratgy", ""), ("question", "")],
+)
+def test_a_candidate_gets_suggestions_from_its_own_fields(field: str, suggestion: str) -> None:
+    (error,) = invalid_fields(post({"candidates": [{"answer": "5"}, {"answer": "6", field: 1}]}, "/v1/rerank"))
+    assert error == {"pointer": "/candidates/1", "detail": "Unknown field." + suggestion}
+
+
 def test_openai_clients_learn_which_option_is_not_supported() -> None:
     error = post({**CHAT, "best_of": 9}, "/v1/chat/completions").json()["error"]
     assert error["message"].startswith(
