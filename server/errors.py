@@ -24,6 +24,7 @@ SERVER_OPTION = "This route does not take `{}`. Set it in the server's settings.
 OPENAI_PATHS = ("/v1/chat/", "/v1/responses", "/v1/models/", "/v1/completions", "/v1/embeddings")  # how they start
 MAX_ERRORS = 8
 MAX_POINTER = 8  # parts
+MIN_SIMILARITY = 0.8  # only misspellings: `gold_answer` does not mean `answer`
 _TITLES = {413: "Content Too Large", 422: "Unprocessable Content"}  # RFC 9110; older Pythons have older names
 _ROUTER_DETAILS = {
     404: "There is nothing at this path. See /docs for all routes.",
@@ -110,7 +111,8 @@ def _field_error(error: Any, models: Mapping[str, Any]) -> dict[str, str]:
     name, location = str(location[-1]), location[:-1]  # the name comes from the request, so it is not repeated
     if name in OPTIONS and not location:
         return {"pointer": "", "detail": SERVER_OPTION.format(name)}
-    near = difflib.get_close_matches(name, _field_names(model, location), n=1) if len(name) <= 40 else []
+    known = _field_names(model, location)
+    near = difflib.get_close_matches(name.lower(), known, n=1, cutoff=MIN_SIMILARITY) if len(name) <= 40 else []
     return {"pointer": _pointer(location), "detail": "Unknown field." + (f" Did you mean `{near[0]}`?" if near else "")}
 
 

@@ -123,6 +123,15 @@ def test_a_candidate_gets_suggestions_from_its_own_fields(field: str, suggestion
     assert error == {"pointer": "/candidates/1", "detail": "Unknown field." + suggestion}
 
 
+@pytest.mark.parametrize(
+    "field",
+    ["reward_model_score", "gold_answer", "true_answer", "is_correct", "generation", "mean_logprob", "context"],
+)
+def test_a_field_with_another_meaning_is_not_suggested(field: str) -> None:
+    (error,) = invalid_fields(post({"candidates": [{"answer": "5", field: 1}]}, "/v1/rerank"))
+    assert error["detail"] == "Unknown field."
+
+
 def test_openai_clients_learn_which_option_is_not_supported() -> None:
     error = post({**CHAT, "best_of": 9}, "/v1/chat/completions").json()["error"]
     assert error["message"].startswith(
