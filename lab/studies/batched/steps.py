@@ -31,18 +31,23 @@ async def step_seconds(batch: Batch, prompt: list[int], size: int) -> float:
 SAMPLING = {"do_sample": True, "temperature": 0.7, "top_k": 40}
 
 
-async def main() -> None:
-    folder = prepare()
-    batch = Batch(folder, context=CONTEXT, num_threads=None, eos=Vocabulary(folder).eos)
-    running = asyncio.create_task(batch.run())
-    await batch.read([0])
+async def print_times(batch: Batch) -> None:
+    await step_seconds(batch, list(range(max(LENGTHS))), max(SIZES))  # the first steps pack the weights
     for length in LENGTHS:
         prompt = np.random.default_rng(length).integers(1000, 20_000, length).tolist()
         start = time.perf_counter()
         await batch.read(prompt)
         print(f"{length} tokens, read at {length / (time.perf_counter() - start):.0f} a second; ms a step:")
         print({size: round(1000 * await step_seconds(batch, prompt, size)) for size in SIZES})
-    running.cancel()
+
+
+async def main() -> None:
+    folder = prepare()
+    batch = Batch(folder, context=CONTEXT, num_threads=None, eos=Vocabulary(folder).eos)
+    async with asyncio.TaskGroup() as tasks:
+        running = tasks.create_task(batch.run())
+        await print_times(batch)
+        running.cancel()
 
 
 if __name__ == "__main__":
