@@ -14,6 +14,7 @@ from tokenizers import Tokenizer
 from lab.studies.gguf_adapters import write_lora
 from quorum.evaluator.local import VERDICT
 from quorum.models import openvino_engine
+from quorum.models.local.processor import cpu_has_vnni
 from quorum.models.openvino.server import OpenVinoServer
 from tests.tiny_models import save_tiny_model
 
@@ -50,8 +51,8 @@ def random_adapter(folder: Path) -> dict[str, np.ndarray]:
 
 
 @contextlib.contextmanager
-def served(folder: Path, *, context: int = 2048):
-    """The running server of the model in a folder."""
+def served(folder: Path, *, context: int = 2048, for_vnni: bool | None = None):
+    """The running server of the model in a folder; by default in the form for this processor."""
     if not HAS_OPENVINO:
         pytest.skip(NOT_X86)
     from quorum.models.openvino.convert import write_openvino
@@ -59,7 +60,8 @@ def served(folder: Path, *, context: int = 2048):
     invocation = Tokenizer.from_file(str(folder / "tokenizer.json")).encode(VERDICT.lstrip()).ids
     config = json.loads((folder / "config.json").read_text())
     adapter = write_lora(random_adapter(folder), folder / "a.gguf", config=config, alpha=ALPHA, invocation=invocation)
-    write_openvino(folder, path := folder.with_suffix(".openvino"), adapter=adapter)
+    for_vnni = cpu_has_vnni() if for_vnni is None else for_vnni
+    write_openvino(folder, path := folder.with_suffix(f".{for_vnni}.openvino"), adapter=adapter, for_vnni=for_vnni)
     server = OpenVinoServer(path, name="tiny", context=context)
     server.start()
     try:

@@ -10,7 +10,6 @@ layer, so two threads can take five times as long as one. A short trial shows wh
 import contextlib
 import json
 import os
-import re
 import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -37,6 +36,7 @@ from transformers import (
 from transformers.utils import logging
 
 from quorum.errors import InputError
+from quorum.models.local.processor import cpu_has_bf16
 from quorum.models.memory import GIB, available_bytes
 from quorum.models.model_folder import Kind, ModelCard, check_hub_model, check_kind, existing_folder, read_card
 from quorum.models.options import Precision
@@ -256,7 +256,6 @@ def threads_for(model: Any) -> Iterator[None]:
 DTYPES = {"fp32": torch.float32, "bf16": torch.bfloat16, "fp16": torch.float16}
 PEAK_SHARE = 1.2  # the peak memory of loading, as a multiple of the weights
 _PATCHING = threading.RLock()
-CPU_INFO = Path("/proc/cpuinfo")
 
 
 @dataclass(frozen=True, slots=True)
@@ -417,11 +416,6 @@ def _placed(model: Any, device: torch.device, name: str) -> Any:
 def full_name(name: str) -> str:
     """The absolute path of a model folder; a name on the hub as it is."""
     return str(Path(name).resolve()) if Path(name).is_dir() else name
-
-
-def cpu_has_bf16() -> bool:
-    """Whether the processor has instructions for bf16. Only Linux lists them, so this is False on other systems."""
-    return CPU_INFO.is_file() and re.search(r"\b(?:avx512_bf16|amx_bf16|bf16)\b", CPU_INFO.read_text()) is not None
 
 
 def _device(name: str | None) -> torch.device:

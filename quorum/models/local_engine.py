@@ -28,9 +28,9 @@ def prepare_local() -> None:
 
 def is_downloaded() -> bool:
     """Whether the model is here in the form that this machine would use."""
-    if not model_file.OPENVINO.path.exists() and not model_file.GGUF.path.exists():
+    if not openvino_engine.form().path.exists() and not model_file.GGUF.path.exists():
         return False
-    return (model_file.OPENVINO if _suits_openvino() else model_file.GGUF).path.exists()
+    return (openvino_engine.form() if _suits_openvino() else model_file.GGUF).path.exists()
 
 
 def _suits_openvino() -> bool:

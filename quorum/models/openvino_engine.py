@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from quorum.models.local import model_file
+from quorum.models.local.processor import cpu_has_vnni
 from quorum.models.managed_engine import ManagedEngine, with_length_limit
 from quorum.models.memory import GIB
 from quorum.models.openai_engine import TIMEOUT_S
@@ -63,15 +64,21 @@ class OpenVinoEngine(ManagedEngine):
         return None if found["logprobs"] is None else tuple(found["logprobs"]), found["num_tokens"]
 
 
-def prepare() -> Path:
+def form() -> model_file.Form:
+    """The form for this processor. The plain one runs everywhere, so it is used if only it is in the cache."""
+    has_only_plain = model_file.OPENVINO.path.exists() and not model_file.OPENVINO_VNNI.path.exists()
+    return model_file.OPENVINO_VNNI if cpu_has_vnni() and not has_only_plain else model_file.OPENVINO
+
+
+def prepare(wanted: model_file.Form | None = None) -> Path:
     """Download and convert the model unless it is there, and return its folder."""
-    return model_file.model_file(model_file.OPENVINO, _convert)
+    return model_file.model_file(wanted or form(), _convert)
 
 
 def _convert(folder: Path, path: Path) -> None:
     from quorum.models.openvino.convert import write_openvino
 
-    write_openvino(folder, path, adapter=model_file.ADAPTER)
+    write_openvino(folder, path, adapter=model_file.ADAPTER, for_vnni=path == model_file.OPENVINO_VNNI.path)
 
 
 @cache

@@ -12,7 +12,8 @@ from torch import nn
 from transformers import PreTrainedModel, PreTrainedTokenizerBase
 
 from quorum.config import resolved
-from quorum.models.loading import DTYPES, cpu_has_bf16
+from quorum.models.loading import DTYPES
+from quorum.models.local.processor import cpu_has_bf16
 from quorum.models.model_folder import ModelCard, write_card
 from quorum.models.pytorch.token_trees import num_parameters
 from quorum.models.transformers_engine import WIDTH

@@ -51,6 +51,7 @@ class Form:
 
 GGUF = Form("Q4_0.gguf", num_bits=4, share=0.31)
 OPENVINO = Form("int8-v1.openvino", num_bits=8, share=0.55)  # has the adapter in it; a new graph needs a new name
+OPENVINO_VNNI = Form("int8-vnni-v1.openvino", num_bits=8, share=0.55)
 
 
 def model_file(

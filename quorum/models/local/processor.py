@@ -1,4 +1,4 @@
-"""How many threads a model on the CPU gets."""
+"""The instructions that the processor has, and how many threads a model on it gets."""
 
 import os
 from pathlib import Path
@@ -8,6 +8,21 @@ from quorum.runs.pool import num_workers
 
 THREADS = "QUORUM_THREADS"  # the environment variable
 DEVICES = Path("/sys/devices")
+CPU_INFO = Path("/proc/cpuinfo")
+
+
+def cpu_has_bf16() -> bool:
+    return _has_any_flag("avx512_bf16", "amx_bf16", "bf16")
+
+
+def cpu_has_vnni() -> bool:
+    """Whether it multiplies bytes and adds them up in one instruction."""
+    return _has_any_flag("avx512_vnni", "avx_vnni")
+
+
+def _has_any_flag(*flags: str) -> bool:
+    """Only Linux lists them, so this is False on other systems."""
+    return CPU_INFO.is_file() and not set(flags).isdisjoint(CPU_INFO.read_text().split())
 
 
 def num_threads() -> int | None:

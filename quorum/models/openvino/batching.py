@@ -49,6 +49,7 @@ class Batch:
         properties: dict[str, Any] = {
             "INFERENCE_PRECISION_HINT": "f32",  # some processors would round to bf16
             "KEY_CACHE_QUANT_MODE": "BY_TOKEN",  # by channel, a text would depend on what was in the cache
+            "DYNAMIC_QUANTIZATION_GROUP_SIZE": 256,  # inputs that share a scale, in the form for VNNI
             "ENABLE_CPU_PINNING": False,  # a thread could not leave a core that another program needs
         }
         if num_threads is not None:

@@ -18,7 +18,7 @@ from quorum.models.prompts import LABELS
 from quorum.terminal import Progress
 
 
-def write_openvino(folder: Path, path: Path, *, adapter: Path) -> None:
+def write_openvino(folder: Path, path: Path, *, adapter: Path, for_vnni: bool) -> None:
     """Convert the model in a folder, with an adapter for verdicts. The result appears only when it is complete."""
     unfinished = folder / path.name
     (unfinished / TRIAL_FOLDER).mkdir(parents=True, exist_ok=True)
@@ -26,7 +26,9 @@ def write_openvino(folder: Path, path: Path, *, adapter: Path) -> None:
     verifier, labels = Adapter(adapter, config), [vocabulary.encode(label)[0] for label in LABELS]
     tensors = {tensor.name: tensor for tensor in stored_tensors(folder)}
     with Progress(config["num_hidden_layers"], "layers", doing="converting to 8 bits") as progress:
-        graph = build_graph(config, tensors, verifier, labels=labels, on_layer=lambda: progress.add(1))
+        graph = build_graph(
+            config, tensors, verifier, labels=labels, for_vnni=for_vnni, on_layer=lambda: progress.add(1)
+        )
         ov.save_model(graph, unfinished / "openvino_model.xml", compress_to_fp16=False)
     ov.save_model(_detokenizer(vocabulary), unfinished / "openvino_detokenizer.xml")
     ov.save_model(trial_graph(vocabulary.size), unfinished / TRIAL_FOLDER / "openvino_model.xml")

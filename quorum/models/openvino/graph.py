@@ -30,10 +30,11 @@ def build_graph(
     adapter: Adapter,
     *,
     labels: Sequence[int],
+    for_vnni: bool,
     on_layer: Callable[[], object],
 ) -> ov.Model:
     """The graph. `labels` are the tokens that a verdict chooses between, and `on_layer` shows progress."""
-    graph = _Graph(config, tensors, adapter)
+    graph = _Graph(config, tensors, adapter, for_vnni=for_vnni)
     x_T1D = graph.embedded()
     for layer in range(config["num_hidden_layers"]):
         x_T1D = op.add(x_T1D, graph.attention(x_T1D, layer))
@@ -47,8 +48,10 @@ def build_graph(
 class _Graph:
     """The inputs, and what all layers share."""
 
-    def __init__(self, config: Mapping[str, Any], tensors: Mapping[str, StoredTensor], adapter: Adapter) -> None:
-        self._config, self._tensors, self._adapter = config, tensors, adapter
+    def __init__(
+        self, config: Mapping[str, Any], tensors: Mapping[str, StoredTensor], adapter: Adapter, *, for_vnni: bool
+    ) -> None:
+        self._config, self._tensors, self._adapter, self._for_vnni = config, tensors, adapter, for_vnni
         self._num_heads, self._num_kv_heads = config["num_attention_heads"], config["num_key_value_heads"]
         self._head_size = config["hidden_size"] // self._num_heads
         self.cache_writes: list[Any] = []
@@ -85,9 +88,9 @@ class _Graph:
     def feed_forward(self, x_T1D: Node, layer: int) -> Node:
         prefix = f"model.layers.{layer}"
         normed_T1D = self._norm(x_T1D, f"{prefix}.post_attention_layernorm")
-        both = linear(normed_T1D, self._rows(f"{prefix}.mlp.gate_proj", f"{prefix}.mlp.up_proj"))
+        both = self._linear(normed_T1D, f"{prefix}.mlp.gate_proj", f"{prefix}.mlp.up_proj")
         gate, up = op.split(both, op.constant(np.int64(-1)), 2).outputs()
-        return linear(op.multiply(op.swish(gate), up), self._rows(f"{prefix}.mlp.down_proj"))
+        return self._linear(op.multiply(op.swish(gate), up), f"{prefix}.mlp.down_proj")
 
     def logits(self, x_T1D: Node, labels: Sequence[int]) -> Node:
         """Only for the tokens after which one is sampled, which saves a twelfth of the time to read a prompt."""
@@ -96,7 +99,11 @@ class _Graph:
         lift_11V = np.zeros((1, 1, self._config["vocab_size"]))
         lift_11V[..., labels] = LABEL_LIFT
         lift = op.multiply(op.gather(self._is_adapted_T11, self._sampled, axis), floats(lift_11V))
+        # The form for VNNI failed here in OpenVINO 2026.4, so this layer is a convolution on every processor.
         return op.add(linear(normed, self._rows(EMBEDDINGS)), lift)
+
+    def _linear(self, x: Node, *layers: str) -> Node:
+        return linear(x, self._rows(*layers), for_vnni=self._for_vnni)
 
     def _rows(self, *layers: str) -> Iterator[NDArray[np.float32]]:
         """The weights of layers, one below the other."""
@@ -108,7 +115,7 @@ class _Graph:
 
     def _adapted(self, x: Node, layers: Sequence[str]) -> Node:
         """The outputs of layers that read the same input, side by side, with the adapter where it is on."""
-        plain = linear(x, self._rows(*layers))
+        plain = self._linear(x, *layers)
         factors = [self._adapter.factors(layer, self._tensors[f"{layer}.weight"].shape) for layer in layers]
         down = np.concatenate([down for down, _ in factors])
         if not len(down):

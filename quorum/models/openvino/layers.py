@@ -56,11 +56,10 @@ def rms_norm(x: Node, weight_I: NDArray[np.float32], epsilon: float) -> Node:
     return op.multiply(floats(weight_I[None, None]), op.multiply(x, inverse))
 
 
-def linear(x: Node, blocks: Iterable[NDArray[np.float32]]) -> Node:
+def linear(x: Node, blocks: Iterable[NDArray[np.float32]], *, for_vnni: bool = False) -> Node:
     """Multiply in integers, by a matrix that comes a few rows at a time.
 
     Inputs and weights are both rotated, which keeps the product and spreads the outliers that would set their scales.
-    The product is a 1x1 convolution, because only that has an integer kernel with prepacked weights on plain AVX2.
 
     Source of the rotation: QuaRot, arXiv:2404.00456.
     """
@@ -71,8 +70,19 @@ def linear(x: Node, blocks: Iterable[NDArray[np.float32]]) -> Node:
         scales.append(_scale(turned, MAX_WEIGHT))
         rows.append(np.round(turned / scales[-1]).astype(np.int8))
     weight_OI, scale_O = np.concatenate(rows), np.concatenate(scales)[:, 0]
-    num_outputs, num_inputs = weight_OI.shape
+    rotated_x = rotated(op.reshape(x, ints(-1, len(rotation)), False), len(rotation))
+    return (_matrix_product if for_vnni else _convolution)(rotated_x, weight_OI, scale_O)
 
+
+def _matrix_product(x: Node, weight_OI: NDArray[np.int8], scale_O: NDArray[np.float32]) -> Node:
+    """With VNNI, OpenVINO turns the inputs into bytes itself. Without it, this would run in floats."""
+    x_T1I = op.reshape(x, ints(-1, 1, weight_OI.shape[1]), False)
+    return op.matmul(x_T1I, op.multiply(op.convert(_large(weight_OI), "f32"), floats(scale_O[:, None])), False, True)
+
+
+def _convolution(x: Node, weight_OI: NDArray[np.int8], scale_O: NDArray[np.float32]) -> Node:
+    """The same product as a 1x1 convolution. Only that has an integer kernel with prepacked weights on plain AVX2."""
+    num_outputs, num_inputs = weight_OI.shape
     bytes_1I1T, scale_T11 = _as_bytes(x, num_inputs)
     kernel = op.multiply(op.convert(_large(weight_OI[:, :, None, None]), "f32"), floats(scale_O[:, None, None, None]))
     product_1O1T = op.convolution(bytes_1I1T, kernel, [1, 1], [0, 0], [0, 0], [1, 1])
@@ -88,12 +98,11 @@ def rotated(x: Node, width: int) -> Node:
 
 
 def _as_bytes(x: Node, width: int) -> tuple[Node, Node]:
-    """The rotated values as unsigned bytes, and each token's scale. So no token's result depends on its batch."""
-    size = len(_rotation(width))
-    rotated_11TI = op.reshape(rotated(op.reshape(x, ints(-1, size), False), size), ints(1, 1, -1, width), False)
-    largest_11T1 = op.reduce_max(op.absolute(rotated_11TI), ints(-1), True)
+    """The values as unsigned bytes, and each token's scale. So no token's result depends on its batch."""
+    x_11TI = op.reshape(x, ints(1, 1, -1, width), False)
+    largest_11T1 = op.reduce_max(op.absolute(x_11TI), ints(-1), True)
     scale_11T1 = op.add(op.multiply(largest_11T1, floats(1 / (ZERO - 1))), floats(1e-12))
-    shifted_1I1T = op.transpose(op.add(op.divide(rotated_11TI, scale_11T1), floats(ZERO)), ints(0, 3, 1, 2))
+    shifted_1I1T = op.transpose(op.add(op.divide(x_11TI, scale_11T1), floats(ZERO)), ints(0, 3, 1, 2))
     bytes_1I1T = op.fake_quantize(shifted_1I1T, floats(0), floats(255), floats(0), floats(255), 256)
     return bytes_1I1T, op.reshape(scale_11T1, ints(-1, 1, 1), False)
 

@@ -6,7 +6,6 @@ import pytest
 import torch
 
 from quorum.errors import InputError
-from quorum.models import loading
 from quorum.models.loading import evaluator_precision, load_model
 from quorum.models.model_folder import ModelCard
 from tests.tiny_models import save_tiny_model
@@ -46,7 +45,7 @@ def test_weights_keep_bf16_on_processors_that_have_it(
     folder = save_tiny_model(tmp_path / "model")
     load_model(str(folder), dtype="bf16").model.save_pretrained(folder)
     (tmp_path / "cpuinfo").write_text(f"flags : {flags}\n")
-    monkeypatch.setattr(loading, "CPU_INFO", tmp_path / "cpuinfo")
+    monkeypatch.setattr("quorum.models.local.processor.CPU_INFO", tmp_path / "cpuinfo")
     assert load_model(str(folder), device="cpu").model.dtype == dtype
 
 

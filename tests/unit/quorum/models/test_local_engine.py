@@ -3,9 +3,9 @@
 import pytest
 
 from quorum.errors import QuorumError
-from quorum.models import local_engine
+from quorum.models import local_engine, openvino_engine
 from quorum.models.llama_cpp.devices import Gpu
-from quorum.models.local import model_file
+from quorum.models.local import model_file, processor
 from quorum.models.memory import GIB
 from tests.tiny_openvino import HAS_OPENVINO, NOT_X86
 
@@ -39,6 +39,27 @@ def uses_openvino(monkeypatch, tmp_path):
 )
 def test_openvino_needs_x86_and_memory_and_yields_to_a_gpu(uses_openvino, machine, expected):
     assert uses_openvino(model_file.OPENVINO, model_file.GGUF, **machine) == expected
+
+
+PLAIN, VNNI = model_file.OPENVINO, model_file.OPENVINO_VNNI
+
+
+@pytest.mark.parametrize(
+    ("flags", "cached", "expected"),
+    [
+        ("avx2 avx512_vnni", [], VNNI),
+        ("avx2 avx_vnni", [PLAIN, VNNI], VNNI),
+        ("avx2 avx_vnni", [PLAIN], PLAIN),
+        ("avx2 avx512f avx512_4vnniw", [], PLAIN),
+        ("avx2", [VNNI], PLAIN),
+    ],
+)
+def test_the_form_suits_the_processor(uses_openvino, monkeypatch, tmp_path, flags, cached, expected):
+    (tmp_path / "cpuinfo").write_text(f"flags : {flags}\n")
+    monkeypatch.setattr(processor, "CPU_INFO", tmp_path / "cpuinfo")
+    assert uses_openvino(model_file.GGUF, *cached) == (expected in cached)
+    assert openvino_engine.form() == expected
+    assert local_engine.is_downloaded() == (expected in cached)
 
 
 def test_the_cached_gguf_file_answers_without_a_network(uses_openvino, capsys):

@@ -73,9 +73,13 @@ def exact_logit(folder, reply, *, adapted):
 
 
 @pytest.mark.slow
-def test_verdicts_agree_with_the_adapter_in_pytorch(engine, folder):
+@pytest.mark.parametrize("for_vnni", [False, True])
+def test_verdicts_agree_with_the_adapter_in_pytorch(tmp_path, for_vnni):
+    folder = tiny_openvino.save_tiny_checkpoint(tmp_path / "tiny")
     replies = [f"2 + 3 = {number}. The answer is {number}.{VERDICT}" for number in (5, 6, 23)]
-    found = [correct - incorrect for (correct, incorrect), _ in engine.reply_logprobs(QUESTION, replies, LABELS)]
+    with tiny_openvino.served(folder, for_vnni=for_vnni) as server:
+        verdicts = engine_on(server).reply_logprobs(QUESTION, replies, LABELS)
+    found = [correct - incorrect for (correct, incorrect), _ in verdicts]
     exact, untrained = ([exact_logit(folder, reply, adapted=is_on) for reply in replies] for is_on in (True, False))
     rounding, adapter = (np.abs(np.subtract(exact, other)).mean() for other in (found, untrained))
     assert rounding < adapter / 10
