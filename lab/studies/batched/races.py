@@ -27,7 +27,7 @@ class Processor(NamedTuple):
     reading: float
 
 
-PROCESSORS = {"AVX2": Processor(90, (102, 112, 153, 225), 20), "VNNI": Processor(145, (168, 147, 149, 184), 9)}
+PROCESSORS = {"AVX2": Processor(90, (102, 112, 153, 225), 20), "VNNI": Processor(117, (99, 96, 105, 126), 10)}
 
 
 def race_ms(race: SolvedProblem, processor: Processor) -> float:

@@ -99,7 +99,7 @@ class _Graph:
         lift_11V = np.zeros((1, 1, self._config["vocab_size"]))
         lift_11V[..., labels] = LABEL_LIFT
         lift = op.multiply(op.gather(self._is_adapted_T11, self._sampled, axis), floats(lift_11V))
-        # The form for VNNI failed here in OpenVINO 2026.4, so this layer is a convolution on every processor.
+        # A convolution on every processor: with a matrix product here, a step fails in OpenVINO 2026.4.
         return op.add(linear(normed, self._rows(EMBEDDINGS)), lift)
 
     def _linear(self, x: Node, *layers: str) -> Node:

@@ -144,9 +144,10 @@ def test_make_serve():
     assert shown(SERVED, "The development sets") == figures(development.table())
 
 
-def test_the_real_timings():
-    timings = bench_questions.table(Records(batched.DATA / "timings.jsonl"))
-    assert shown(RESULTS, "How fast is the local model?") == figures(timings)
+@pytest.mark.parametrize(("number", "name"), list(enumerate(["timings-vnni.jsonl", "timings.jsonl"])))
+def test_the_real_timings(number, name):
+    timings = bench_questions.table(Records(batched.DATA / name))
+    assert shown(RESULTS, "How fast is the local model?", number) == figures(timings)
 
 
 def test_the_weights_on_openvino_are_the_fitted_ones(monkeypatch):
