@@ -1,6 +1,7 @@
 """How much memory a model may take on this machine."""
 
 import contextlib
+import ctypes
 import sys
 from pathlib import Path
 
@@ -20,3 +21,10 @@ def available_bytes() -> int:
         used = dict(line.split() for line in (CGROUP / "memory.stat").read_bytes().splitlines())
         available = min(available, limit - int(used[b"anon"]))
     return available
+
+
+def return_memory() -> None:
+    """Give freed memory back to the system. The C library of Linux keeps gigabytes of it after large jobs."""
+    trim = getattr(ctypes.CDLL(None), "malloc_trim", None)
+    if trim is not None:
+        trim(0)

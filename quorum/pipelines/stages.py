@@ -9,7 +9,6 @@ goes through the same stages. All of them take part in a training; for everythin
 process. All of them need to see the same disk.
 """
 
-import ctypes
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
@@ -21,6 +20,7 @@ from pydantic import BaseModel
 
 from quorum.config import write_recipe
 from quorum.errors import InputError
+from quorum.models.memory import return_memory
 from quorum.models.model_folder import content_digest
 from quorum.runs.gpus import check_gpus
 from quorum.runs.ranks import is_first, wait_for_all
@@ -198,7 +198,7 @@ def _run(stage: Stage, paths: Mapping[str, Path], digests: dict[str, str], place
         write_record(_first_settings(place), stage.settings)
     if is_first() or stage.uses_all_processes:
         stage.work(_with_paths(stage.settings, paths), place)
-        _return_memory()
+        return_memory()
     if not is_first():
         wait_for_all()
         result = _read(stage, place)
@@ -209,13 +209,6 @@ def _run(stage: Stage, paths: Mapping[str, Path], digests: dict[str, str], place
     write_record(place / RECORD, {"name": stage.name, **{k: v for k, v in asdict(result).items() if k != "output"}})
     wait_for_all()
     return result
-
-
-def _return_memory() -> None:
-    """Give freed memory back to the system. The C library of Linux keeps gigabytes of it after a training."""
-    trim = getattr(ctypes.CDLL(None), "malloc_trim", None)
-    if trim is not None:
-        trim(0)
 
 
 def _read(stage: Stage, place: Path) -> StageResult | None:

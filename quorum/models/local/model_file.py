@@ -15,6 +15,7 @@ from quorum.models.local.download import (
     failed_download,
     models_folder,
 )
+from quorum.models.memory import return_memory
 from quorum.terminal import say
 
 REPOSITORY = "HuggingFaceTB/SmolLM3-3B"
@@ -76,6 +77,7 @@ def model_file(
             if not all((folder / name).exists() for name in FILES):
                 _download(folder, form, check_memory)
             convert(folder, form.path)
+            return_memory()
         shutil.rmtree(folder, ignore_errors=True)
     return form.path
 
