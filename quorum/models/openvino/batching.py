@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import itertools
+import os
 from collections import deque
 from collections.abc import AsyncGenerator, Sequence
 from dataclasses import dataclass, field
@@ -14,6 +15,8 @@ import numpy as np
 import openvino as ov
 import openvino_genai as genai
 from numpy.typing import NDArray
+
+from quorum.models.local.processor import cpu_has_vnni
 
 BLOCK_TOKENS = 32  # OpenVINO keeps and shares its cache in blocks of this size
 STEP_TOKENS = 128  # a longer prompt is read in several steps, between which running samples go on
@@ -43,6 +46,8 @@ class Batch:
     """
 
     def __init__(self, folder: Path, *, context: int, num_threads: int | None, eos: int) -> None:
+        if not cpu_has_vnni():  # AVX-512 would pack the weights again for steps of other sizes, in twice the memory
+            os.environ.setdefault("ONEDNN_MAX_CPU_ISA", "AVX2")
         scheduler = genai.SchedulerConfig()
         scheduler.num_kv_blocks = context // BLOCK_TOKENS + 2  # and a shared block for a prompt's end
         scheduler.max_num_batched_tokens, scheduler.enable_prefix_caching = STEP_TOKENS, True

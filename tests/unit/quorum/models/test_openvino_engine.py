@@ -102,6 +102,17 @@ def test_a_verdict_stops_no_sample_and_changes_none(engine):
     assert beside.text == alone.text == "".join(pieces)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("has_vnni", "limit"), [(False, "AVX2"), (True, None)])
+def test_kernels_are_limited_to_avx2_only_without_vnni(server, monkeypatch, has_vnni, limit):
+    from quorum.models.openvino import batching
+
+    monkeypatch.setattr(batching, "cpu_has_vnni", lambda: has_vnni)
+    monkeypatch.setattr(os, "environ", {})
+    batching.Batch(server._folder, context=64, num_threads=1, eos=0)
+    assert os.environ.get("ONEDNN_MAX_CPU_ISA") == limit
+
+
 def test_a_text_that_is_too_long_has_no_verdict(engine):
     too_long, short = engine.reply_logprobs(QUESTION, [" 1" * 3000 + VERDICT, "5" + VERDICT], LABELS)
     assert too_long == (None, 0)
