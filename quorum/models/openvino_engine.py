@@ -65,9 +65,8 @@ class OpenVinoEngine(ManagedEngine):
 
 
 def form() -> model_file.Form:
-    """The form for this processor. The plain one runs everywhere, so it is used if only it is in the cache."""
-    has_only_plain = model_file.OPENVINO.path.exists() and not model_file.OPENVINO_VNNI.path.exists()
-    return model_file.OPENVINO_VNNI if cpu_has_vnni() and not has_only_plain else model_file.OPENVINO
+    """The form for this processor."""
+    return model_file.OPENVINO_VNNI if cpu_has_vnni() else model_file.OPENVINO
 
 
 def prepare(wanted: model_file.Form | None = None) -> Path:

@@ -38,7 +38,7 @@ def uses_openvino(monkeypatch, tmp_path):
     [({}, True), ({"gib": 4.9}, False), ({"machine": "aarch64"}, False), ({"gpu": Gpu(8 * GIB, False)}, False)],
 )
 def test_openvino_needs_x86_and_memory_and_yields_to_a_gpu(uses_openvino, machine, expected):
-    assert uses_openvino(model_file.OPENVINO, model_file.GGUF, **machine) == expected
+    assert uses_openvino(openvino_engine.form(), model_file.GGUF, **machine) == expected
 
 
 PLAIN, VNNI = model_file.OPENVINO, model_file.OPENVINO_VNNI
@@ -49,7 +49,7 @@ PLAIN, VNNI = model_file.OPENVINO, model_file.OPENVINO_VNNI
     [
         ("avx2 avx512_vnni", [], VNNI),
         ("avx2 avx_vnni", [PLAIN, VNNI], VNNI),
-        ("avx2 avx_vnni", [PLAIN], PLAIN),
+        ("avx2 avx_vnni", [PLAIN], VNNI),
         ("avx2 avx512f avx512_4vnniw", [], PLAIN),
         ("avx2", [VNNI], PLAIN),
     ],
