@@ -3,7 +3,6 @@
 import json
 import re
 import shlex
-import subprocess
 import sys
 from pathlib import Path
 from random import Random
@@ -13,6 +12,7 @@ import yaml
 
 from lab.studies.recorded_server import RecordedServer
 from quorum.cli import main
+from tests.chat_server import started
 
 PAGE = Path(__file__).parents[2] / "docs" / "planning.md"
 URL = "http://127.0.0.1:8001/v1"
@@ -52,27 +52,13 @@ def test_three_commands_give_an_endpoint_that_saves_tokens(tmp_path, monkeypatch
         solved = json.loads(capsys.readouterr().out)
         assert (solved["answer"], solved["stopped"]) == ("391", "settled")
 
-        command = [sys.executable, "-m", "quorum", *serve, "--port", "0"]
-        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as server:
-            try:
-                url = ready_url(server)
-                raced = post(f"{url}/solve", {"question": "What is 12 times 12?"})
-                whole = post(f"{url}/solve", {"question": "What is 12 times 12?", "stop": "none"})
-                chat = post(
-                    f"{url}/v1/chat/completions",
-                    {"model": "quorum", "messages": [{"role": "user", "content": "What is 9 times 9?"}], "seed": 0},
-                )
-            finally:
-                server.terminate()
+        with started(sys.executable, "-m", "quorum", *serve, "--port", "0") as url:
+            raced = post(f"{url}/solve", {"question": "What is 12 times 12?"})
+            whole = post(f"{url}/solve", {"question": "What is 12 times 12?", "stop": "none"})
+            chat = post(
+                f"{url}/v1/chat/completions",
+                {"model": "quorum", "messages": [{"role": "user", "content": "What is 9 times 9?"}], "seed": 0},
+            )
     assert (raced["answer"], raced["stopped"], whole["answer"]) == ("144", "settled", "144")
     assert raced["usage"]["num_samples"] < whole["usage"]["num_samples"] == settings["default_n"]
     assert "81" in chat["choices"][0]["message"]["content"]
-
-
-def ready_url(server):
-    log = ""
-    for line in server.stderr:
-        log += line
-        if "engine ready" in log and (found := re.search(r"serving (\S+)", log)):
-            return found[1]
-    raise AssertionError(log)

@@ -12,7 +12,7 @@ import pytest
 from quorum.cli import main
 from quorum.installation import install_command
 from quorum.loading.serving import NamedModels
-from tests.processes import HANGS_S, wait_until
+from tests.processes import HANGS_S
 from tests.tiny_models import save_tiny_model
 
 
@@ -78,8 +78,8 @@ def test_serves_a_real_model(tmp_path: Path) -> None:
     assert serving.stderr is not None
     try:
         url = serving.stderr.readline().split()[1]
-        wait_until(lambda: serving.poll() is not None or httpx.get(f"{url}/readyz", timeout=HANGS_S).status_code == 200)
-        assert serving.poll() is None, serving.stderr.read()
+        assert "ready\n" in serving.stderr  # reads up to that line; polling would fill the pipe with its log
+        assert httpx.get(f"{url}/readyz", timeout=HANGS_S).status_code == 200
         ask = {"question": "What is 2 + 3?", "n": 4, "max_tokens": 16, "return_candidates": True}
         fields = httpx.post(f"{url}/solve", json=ask, timeout=HANGS_S).json()
         assert fields["usage"]["num_samples"] == 4
@@ -91,6 +91,5 @@ def test_serves_a_real_model(tmp_path: Path) -> None:
     finally:
         serving.terminate()
         _, log = serving.communicate(timeout=HANGS_S)
-    assert "ready" in log.splitlines()
     assert serving.returncode == 0
     assert [json.loads(line)["status"] for line in log.splitlines() if '"route": "/solve"' in line] == [200, 422]

@@ -4,7 +4,6 @@ import json
 import re
 import shlex
 import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +12,8 @@ import pytest
 
 from quorum.cli import main
 from quorum.types import Solutions
-from tests.processes import HANGS_S, wait_until
+from tests.chat_server import serving
+from tests.processes import HANGS_S
 from tests.sums import sums, write_problems
 from tests.tiny_models import save_tiny_model
 
@@ -98,19 +98,8 @@ def adapted(command: str, arguments: list[str], solutions: Solutions) -> list[st
 
 def check_served(arguments: list[str], question: str) -> None:
     """Start the server, ask it, and stop it."""
-    command = [sys.executable, "-m", "quorum", "serve", *arguments, "--port", "0", "--set", "history.enabled=false"]
-    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as server:
-        assert server.stderr is not None
-        try:
-            url = server.stderr.readline().split()[1]
-            wait_until(
-                lambda: server.poll() is not None or httpx.get(f"{url}/readyz", timeout=HANGS_S).status_code == 200
-            )
-            assert server.poll() is None, server.stderr.read()
-            asked = {"question": question, "n": 4, "max_tokens": 40, "temperature": 1.0}
-            fields = httpx.post(f"{url}/solve", json=asked, timeout=HANGS_S).json()
-            assert fields["usage"]["num_samples"] == 4
-            assert fields["models"] == {"generator": "again/model", "evaluator": "evaluator/model"}
-        finally:
-            server.terminate()
-            server.communicate(timeout=HANGS_S)
+    with serving(*arguments) as url:
+        asked = {"question": question, "n": 4, "max_tokens": 40, "temperature": 1.0}
+        fields = httpx.post(f"{url}/solve", json=asked, timeout=HANGS_S).json()
+    assert fields["usage"]["num_samples"] == 4
+    assert fields["models"] == {"generator": "again/model", "evaluator": "evaluator/model"}
