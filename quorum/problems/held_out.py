@@ -24,7 +24,6 @@ from quorum.types import Problem
 Manifest = Mapping[str, str]  # hash of a problem -> its id
 
 _TEXT_SIGNS = str.maketrans({"‘": "'", "’": "'", "“": '"', "”": '"', "–": "-", "—": "-", "−": "-"})
-_SPACE = re.compile(r"\s+")
 _END = " .?!:"
 
 
@@ -34,7 +33,7 @@ def normalized(text: str) -> str:
     Numbers and words stay, so "3 apples" and "4 apples" are different problems.
     """
     text = unicodedata.normalize("NFKC", text).translate(_TEXT_SIGNS).casefold()
-    return _SPACE.sub(" ", text).strip(_END)
+    return " ".join(text.split()).strip(_END)
 
 
 def problem_hash(text: str) -> str:
@@ -122,7 +121,7 @@ class HeldOut:
 
     def find(self, text: str) -> str | None:
         """The id of the held-out problem that is the same or nearly the same as this one, or as the one in a prompt."""
-        return next((self.ids[key] for part in _parts(text) for key in _keys(part) if key in self.ids), None)
+        return next((self.ids[key] for key in _keys_of_parts(text) if key in self.ids), None)
 
 
 def checked[Row](
@@ -157,6 +156,11 @@ def check_apart(problems: Iterable[IdAndText], held_out: Sequence[HeldOut], *, n
     """Raise InputError if any problem of the training data is held out; see `checked`."""
     for _ in checked(problems, lambda problem: problem, held_out, name=name):
         pass
+
+
+@lru_cache(maxsize=1)  # a text is looked up in several sets in turn
+def _keys_of_parts(text: str) -> list[str]:
+    return [key for part in _parts(text) for key in _keys(part)]
 
 
 def _parts(text: str) -> Iterator[str]:
