@@ -3,16 +3,13 @@
 from lab.studies.batched import paper, races
 from lab.studies.batched.record import is_recorded, questions
 from lab.studies.batched.records import recorded_models
-from lab.studies.served import held_out, records
 from lab.studies.served.record import SETS, problems
-from quorum.reranking.display.tables import Table
 
 models = generator, _ = recorded_models()
 num_recorded = sum(is_recorded(row, generator) for row in questions())
 if num_recorded < len(questions()):
     raise SystemExit(f"{num_recorded} of {len(questions())} questions are recorded; see the README.")
 
-on_llama = {title: list(held_out.comparisons(name, records.DATA)) for name, title in SETS.items()}
-print(Table.of(races.line(title, found, models) for title, found in on_llama.items()))
+print(races.table(models))
 for title, rows in {"all": questions(), **{title: problems(name) for name, title in SETS.items()}}.items():
     print(f"\nThe paper's strategies, {title}:\n", paper.table(rows, models), sep="\n")

@@ -7,11 +7,14 @@ from typing import NamedTuple
 import numpy as np
 
 from lab.studies.batched.record import Models, all_scored, solved
+from lab.studies.served import held_out, records
 from lab.studies.served.comparison import Comparison, first_samples, is_right, plain_sample_time
+from lab.studies.served.record import SETS
 from quorum.arithmetic.notation import in_model_notation
 from quorum.models.openvino_engine import NUM_CHEAP
 from quorum.problems import ProblemRow
 from quorum.reranking.display.numbers import percent
+from quorum.reranking.display.tables import Table
 from quorum.reranking.report.gains import gain
 from quorum.solving.defaults import WIDE_RACE
 from quorum.solving.result import SolvedProblem
@@ -55,6 +58,10 @@ def line(title: str, on_llama: Sequence[Comparison], models: Models) -> dict[str
         times = [race_ms(race, processor) / (plain_sample_time(on_llama) * processor.plain) for race in races]
         cells[f"time with {name}"] = f"{fmean(times):.2f}; {median(times):.2f}; {max(times):.1f}"
     return cells
+
+
+def table(models: Models) -> Table:
+    return Table.of(line(title, list(held_out.comparisons(name, records.DATA)), models) for name, title in SETS.items())
 
 
 def _gain_of_eight_bits(on_llama: Sequence[Comparison], models: Models) -> str:

@@ -11,8 +11,9 @@ import pytest
 import quorum
 from lab.benchmarks import bench_questions
 from lab.studies import rerankers, verifiers
+from lab.studies.batched import paper, races, weights
 from lab.studies.batched import records as batched
-from lab.studies.batched import weights
+from lab.studies.batched.record import questions
 from lab.studies.local_verifier import shipped
 from lab.studies.local_verifier.record import recorded_sets
 from lab.studies.own_mistakes import curve
@@ -23,6 +24,7 @@ from lab.studies.recalculation import applied
 from lab.studies.recalculation.problems import TEST_SETS
 from lab.studies.results import PROBE, graded
 from lab.studies.served import breakdown, development, held_out, model
+from lab.studies.served.record import SETS, problems
 from lab.studies.served.records import Records
 from lab.studies.words.full import stages
 from quorum.evaluator.local import OPENVINO_WEIGHTS
@@ -33,12 +35,13 @@ pytestmark = pytest.mark.slow
 ROOT = Path(__file__).parents[3]
 README, RESULTS, RECALCULATION = "README.md", "docs/results.md", "lab/studies/recalculation/README.md"
 SERVED, OWN_MISTAKES = "lab/studies/served/README.md", "lab/studies/own_mistakes/README.md"
+BATCHED = "lab/studies/batched/README.md"
 
 
 @pytest.fixture(autouse=True)
 def no_model(monkeypatch):
-    for name in ("write", "verdict"):
-        monkeypatch.setattr(model, name, lambda *_: pytest.fail("a record is missing: run the study, which adds it"))
+    for module, name in ((model, "write"), (model, "verdict"), (batched, "OpenVinoEngine")):
+        monkeypatch.setattr(module, name, lambda *_: pytest.fail("a record is missing: run the study, which adds it"))
 
 
 def rows_of(markdown):
@@ -62,8 +65,20 @@ def cells(records, *columns):
 
 
 @cache
-def served_rows():
-    return rows_of(held_out.table())
+def race_rows():
+    return figures(races.table(batched.recorded_models()))
+
+
+@cache
+def paper_rows(name=None):
+    """By strategy, for one test set or for all."""
+    table = paper.table(problems(name) if name else questions(), batched.recorded_models())
+    return {row[0]: row[1:] for row in rows_of(table)}
+
+
+def share(cell):
+    """Without its interval."""
+    return f"{cell.split()[0]}%"
 
 
 @cache
@@ -77,22 +92,30 @@ def verifier_rows():
     return {row["choice"]: row for row in verifiers.strategies(sets)}
 
 
+def test_the_papers_table():
+    assert shown(RESULTS, "What do the paper's strategies gain?") == list(paper_rows().values())
+    headline = [paper_rows()[name] for name in ("one sample", "Maj1", "RR.All", "Maj1.TopN", "W.RR")]
+    assert shown(README, "What it gains") == [[share(row[0]), share(row[2])] for row in headline]
+    for number, name in enumerate(SETS):
+        assert shown(BATCHED, "The paper's strategies by set", number) == list(paper_rows(name).values())
+
+
 def test_the_readme():
+    served = [
+        [paper_rows(name)["one sample"][0], paper_rows(name)["Maj1"][0], race[1]]
+        for name, race in zip(SETS, race_rows(), strict=True)
+    ]
     by_stage = {row[0]: row for row in training_rows()}
     seeds = [
         [by_stage[stage][column] for stage in ("sequence, one sample", "majority vote", "weighted vote")]
         for column in (1, 3)
     ]
     scored = [
-        [verifier_rows()[choice][f"{name}, %"].split()[0] for choice in ("one sample", "Maj1", "W.RR")]
+        [verifier_rows()[choice][f"{name}, %"] for choice in ("one sample", "Maj1", "W.RR")]
         for name in ("judges", "PRM")
     ]
-    expected = [
-        *([row[1], row[2], row[4]] for row in served_rows()[:2]),
-        min(seeds, key=lambda row: float(row[-1])),
-        *scored,
-    ]
-    assert shown(README, "What it gains") == [[f"{figure}%" for figure in row] for row in expected]
+    expected = [*served[:2], min(seeds, key=lambda row: float(row[-1])), *scored]
+    assert shown(README, "What it gains", 1) == [list(map(share, row)) for row in expected]
     untrained = by_stage["base model, greedy"][1]
     assert f"Untrained, its greedy answer gets {untrained}%" in (ROOT / README).read_text(encoding="utf-8")
 
@@ -139,7 +162,8 @@ def test_rerankers_of_weak_models():
 
 
 def test_make_serve():
-    assert shown(RESULTS, "What does `make serve` gain?") == [row[1:] for row in served_rows()]
+    assert shown(RESULTS, "What does `make serve` gain?") == race_rows()
+    assert shown(RESULTS, "On llama.cpp") == figures(held_out.table())
     assert shown(SERVED, "Where the time and the mistakes are") == figures(breakdown.table())
     assert shown(SERVED, "The development sets") == figures(development.table())
 
@@ -150,8 +174,7 @@ def test_the_real_timings(number, name):
     assert shown(RESULTS, "How fast is the local model?", number) == figures(timings)
 
 
-def test_the_weights_on_openvino_are_the_fitted_ones(monkeypatch):
-    monkeypatch.setattr(batched, "OpenVinoEngine", lambda: pytest.fail("a verdict is missing"))
+def test_the_weights_on_openvino_are_the_fitted_ones():
     assert weights.fitted(weights.both_engines()[1]) == OPENVINO_WEIGHTS
 
 
