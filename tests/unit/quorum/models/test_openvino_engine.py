@@ -24,6 +24,7 @@ from tests.tiny_openvino import ALPHA, RANK, engine_on
 
 QUESTION = "Tom has 2 apples and buys 3 more."
 CHAT = {"messages": [{"role": "user", "content": QUESTION}]}
+LONG = SamplingParams(max_tokens=300, extra_body={"ignore_eos": True})
 ENDLESS = SamplingParams(max_tokens=1500, extra_body={"ignore_eos": True})
 SCHEMA = {"type": "object", "properties": {"answer": {"enum": [4, 5]}}, "required": ["answer"]}
 TOOLS = [{"type": "function", "function": {"name": name, "parameters": SCHEMA}} for name in ("check", "submit")]
@@ -85,10 +86,8 @@ def test_verdicts_agree_with_the_adapter_in_pytorch(tmp_path, for_vnni):
     assert rounding < adapter / 10
 
 
-@pytest.mark.slow
-def test_a_verdict_stops_no_sample_and_changes_none(engine):
-    params = SamplingParams(max_tokens=300, extra_body={"ignore_eos": True})
-    (alone,) = engine.sample([Request(QUESTION, (1,))], params)
+def sample_beside_a_verdict(engine):
+    """Its text. The verdict starts after the sample, and ends before it."""
     verdicts, pieces = [], []
     with ThreadPoolExecutor(1) as thread:
 
@@ -97,9 +96,27 @@ def test_a_verdict_stops_no_sample_and_changes_none(engine):
             if len(pieces) == 1:
                 verdicts.append(thread.submit(engine.reply_logprobs, QUESTION, [f"5{VERDICT}"], LABELS))
 
-        (beside,) = engine.sample([Request(QUESTION, (1,), on_text=on_text)], params)
+        (sample,) = engine.sample([Request(QUESTION, (1,), on_text=on_text)], LONG)
         assert verdicts[0].done()
-    assert beside.text == alone.text == "".join(pieces)
+    assert sample.num_tokens == LONG.max_tokens
+    assert sample.text == "".join(pieces)
+    return sample.text
+
+
+@pytest.mark.slow
+def test_a_verdict_stops_no_sample(engine):
+    assert sample_beside_a_verdict(engine)
+
+
+@pytest.mark.slow
+def test_a_verdict_changes_no_sample(tmp_path, monkeypatch):
+    """In the plain form on one thread. Otherwise, rounding depends on the size of the batch."""
+    monkeypatch.setenv("QUORUM_THREADS", "1")
+    folder = tiny_openvino.save_tiny_checkpoint(tmp_path / "tiny", max_position_embeddings=2048)
+    with tiny_openvino.served(folder, for_vnni=False) as server:
+        engine = engine_on(server)
+        (alone,) = engine.sample([Request(QUESTION, (1,))], LONG)
+        assert sample_beside_a_verdict(engine) == alone.text
 
 
 @pytest.mark.slow
