@@ -98,7 +98,7 @@ def rotated(x: Node, width: int) -> Node:
 
 
 def _as_bytes(x: Node, width: int) -> tuple[Node, Node]:
-    """The values as unsigned bytes, and each token's scale. So no token's result depends on its batch."""
+    """The values as unsigned bytes, and each token's scale. Tokens of a batch do not share a scale."""
     x_11TI = op.reshape(x, ints(1, 1, -1, width), False)
     largest_11T1 = op.reduce_max(op.absolute(x_11TI), ints(-1), True)
     scale_11T1 = op.add(op.multiply(largest_11T1, floats(1 / (ZERO - 1))), floats(1e-12))

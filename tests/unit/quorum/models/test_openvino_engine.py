@@ -87,7 +87,7 @@ def test_verdicts_agree_with_the_adapter_in_pytorch(tmp_path, for_vnni):
 
 
 def sample_beside_a_verdict(engine):
-    """Its text. The verdict starts after the sample, and ends before it."""
+    """Ask for a verdict while a sample runs, check that both finish, and return the sample's text."""
     verdicts, pieces = [], []
     with ThreadPoolExecutor(1) as thread:
 
